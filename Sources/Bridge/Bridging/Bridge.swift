@@ -14,8 +14,8 @@ import EngineKit
 ///   ordered on the other side in order of arrival, each at most once. A message whose fate is unknown because its
 ///   proxy was lost is counted, not resent.
 /// - Where messages are missing, the clients on the other side see their sender leave.
-/// - A sender that waits for an acknowledgement gets it when its message is ordered, refused, or
-///   `BridgeLimits.acknowledgeAfter` old.
+/// - A sender that waits for an acknowledgement gets it at once while its queue is short, and otherwise when its
+///   message is ordered, refused, or `BridgeLimits.acknowledgeAfter` old.
 public struct Bridge: Sendable {
     let configuration: BridgeConfiguration
     let nodes: [UInt32: BridgeNode]
@@ -24,8 +24,8 @@ public struct Bridge: Sendable {
     var proxies = PerSide<[UInt32: Proxy]>(both: [:])
     /// The failed node whose proxy observes each side.
     var witnesses = PerSide<UInt32?>(both: nil)
-    /// By the side that admits no proxy.
-    var exclusions = PerSide<Exclusion?>(both: nil)
+    /// Whether a side has quorum without any proxy.
+    var isExcluding = PerSide(both: false)
     /// Nodes that get no proxy until they answer again, even if they leave and return meanwhile.
     var unreachable = PerSide<Set<UInt32>>(both: [])
     /// The sides that get no proxies at all for now.
@@ -139,10 +139,11 @@ public struct Bridge: Sendable {
         case .uninterrupted(let node):
             queues[side.other][node]?.dismissDoubts()
             dispatch(node, to: side.other, at: now, into: &actions)
+        case .countsProxies: setExcluding(false, side, into: &actions)
         case .needsVotes:
-            endExclusion(by: side, at: now, into: &actions)
+            setExcluding(false, side, into: &actions)
             readmitExpelledProxies(on: side, at: now, into: &actions)
-        case .hasOwnQuorum(let members): noteOwnQuorum(of: side, members: members, at: now, into: &actions)
+        case .hasOwnQuorum(let members): noteOwnQuorum(of: side, members: members, into: &actions)
         case .reachable(let node, let isReachable): reachable(node, isReachable, on: side, at: now, into: &actions)
         case .rivalMasters(let masters):
             rivalMasters[side] = masters
@@ -154,7 +155,7 @@ public struct Bridge: Sendable {
         }
     }
 
-    private func has(_ ability: SideAbilities, _ side: SideID) -> Bool {
+    func has(_ ability: SideAbilities, _ side: SideID) -> Bool {
         configuration.traits[side].abilities.contains(ability)
     }
 

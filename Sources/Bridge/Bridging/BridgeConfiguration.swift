@@ -84,9 +84,10 @@ public struct BridgeLimits: Sendable, Hashable {
     public var withdraw = Interval.seconds(6)
     /// The delay before retrying an address that another host holds. Doubles with each consecutive failure.
     public var addressRetry = Interval.seconds(5)
-    /// How long a side may have quorum without any proxy before its votes are withheld from the other side. An expelled
-    /// proxy is back sooner.
-    package var exclusion = Interval.seconds(20)
+    /// While a sender has fewer messages queued, the next one is acknowledged on receipt.
+    package var shortQueue = 64
+    /// Whether the proxies lose their votes while their nodes have quorum alone. Only control runs turn it off.
+    package var withholdsVotes = true
     /// Messages without a known listener that follow each other within this time are worth a survey.
     package var burst = Interval.milliseconds(20)
     /// The longest wait between two attempts.

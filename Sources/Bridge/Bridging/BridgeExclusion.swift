@@ -1,51 +1,37 @@
-import EngineKit
-
-/// A side that has quorum by itself, and that no proxy can join, regards the other side's nodes as dead. If the bridge
-/// went on lending its votes to those nodes, they would be a second quorate partition.
-enum Exclusion: Sendable, Equatable {
-    case suspected(since: Instant)
-    /// The proxies of that side's members have no votes.
-    case established
-}
-
+/// A side that has quorum without any proxy regards the other side's nodes as dead. If the bridge went on lending its
+/// votes to those nodes, they would be a second quorate partition
+/// (docs/internals/bridge-design.md#when-the-kernels-have-quorum-without-the-ring).
 extension Bridge {
-    /// Whether the proxies on `side` are without votes, because the other side has quorum and admits no proxy.
-    package func withholdsVotes(on side: SideID) -> Bool { exclusions[side.other] == .established }
+    /// Whether `side` has quorum by itself after it has dropped or refused a proxy, and not merely before the first join.
+    package func isRejected(by side: SideID) -> Bool {
+        isExcluding[side] && proxies[side].values.contains { $0.isMember || $0.failures > 0 }
+    }
 
-    mutating func noteOwnQuorum(of side: SideID, members: Int, at now: Instant, into actions: inout [BridgeAction]) {
+    mutating func noteOwnQuorum(of side: SideID, members: Int, into actions: inout [BridgeAction]) {
         // Members that still list the proxies of an earlier bridge have not given those nodes up.
-        guard !natives[side.other].isEmpty, members + natives[side.other].count <= nodes.count else {
-            if exclusions[side] != .established { exclusions[side] = nil }
-            return
-        }
-        switch exclusions[side] {
-        case nil: exclusions[side] = .suspected(since: now)
-        case .suspected(let since) where now - since >= configuration.limits.exclusion:
-            exclusions[side] = .established
-            renewVotes(on: side.other, at: now, into: &actions)
-        case .suspected, .established: break
-        }
+        let lacksOtherSide = members + max(1, natives[side.other].count) <= nodes.count
+        setExcluding(lacksOtherSide && configuration.limits.withholdsVotes, side, into: &actions)
     }
 
-    mutating func endExclusion(by side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
-        if exclusions[side].take() == .established { renewVotes(on: side.other, at: now, into: &actions) }
+    mutating func setExcluding(_ excludes: Bool, _ side: SideID, into actions: inout [BridgeAction]) {
+        guard isExcluding[side] != excludes else { return }
+        isExcluding[side] = excludes
+        for node in proxies[side.other].keys.sorted() { updateVotes(of: node, on: side.other, into: &actions) }
     }
 
-    /// Lets the proxies with the wrong votes rejoin. A daemon refuses a change of votes that leaves it without quorum.
-    mutating func renewVotes(on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
-        let withholds = withholdsVotes(on: side)
-        let members = proxies[side].filter { $0.value.state == .member }
-        var outdated = members.filter { $0.value.withholdsVotes != withholds }.keys.sorted()
-        guard !outdated.isEmpty else { return }
-        // One stays until another is back. Otherwise the bridge would lose sight of this side, and withdraw the proxies
-        // that the other side has just admitted.
-        let isAnotherReturning = members.count > 1 || proxies[side].values.contains(where: \.isOnItsWay)
-        if !withholds, outdated.count == members.count, isAnotherReturning { outdated.removeLast() }
-        for node in outdated { leave(node, .left, on: side, at: now, into: &actions) }
-        noteProxyDeadline()
+    /// The votes that the proxy of `node` should have on `side`.
+    func votes(of node: UInt32, on side: SideID) -> UInt32 {
+        guard !isExcluding[side.other], witnesses[side] != node else { return 0 }
+        return natives[side.other][node]?.votes ?? nodes[node]?.votes ?? 0
     }
-}
 
-extension Proxy {
-    fileprivate var isOnItsWay: Bool { [.leaving, .acquiring, .joining].contains(phase) }
+    /// The proxy stays a member, so that its queue and its place in the groups are kept.
+    mutating func updateVotes(of node: UInt32, on side: SideID, into actions: inout [BridgeAction]) {
+        let votes = votes(of: node, on: side)
+        guard let proxy = proxies[side][node], proxy.isMember, proxy.votes != votes,
+            natives[side.other][node] != nil || votes == 0
+        else { return }
+        proxies[side][node]?.votes = votes
+        actions.append(.order(.setVotes(votes, proxy: node), on: side))
+    }
 }

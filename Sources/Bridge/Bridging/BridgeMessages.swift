@@ -21,6 +21,7 @@ extension Bridge {
         at now: Instant,
         into actions: inout [BridgeAction]
     ) {
+        var receipt = receipt
         let toward = side.other
         if let refusal = refusal(of: message, from: side) {
             refuse(refusal, of: message.source, from: side, at: now, into: &actions)
@@ -39,7 +40,9 @@ extension Bridge {
             counters.withoutListener[side] += 1
         }
         if !interruptedSenders[side].isEmpty { interruptedSenders[side].remove(message.source) }
-        if let receipt {
+        if acknowledgesOnReceipt(message.source, toward: toward), let receipt = receipt.take() {
+            actions.append(.order(.acknowledge(receipt), on: side))
+        } else if let receipt {
             unacknowledged[side].insert(receipt)
             acknowledgements.append(
                 PendingAcknowledgement(
@@ -54,6 +57,13 @@ extension Bridge {
             .init(message: message, receipt: receipt, arrival: now)
         )
         dispatch(message.source, to: toward, at: now, into: &actions)
+    }
+
+    /// A late acknowledgement saves no message in a crash, and only slows the sender down. That bounds its queue. It
+    /// also keeps the sender's next barrier, which is not queued, from overtaking a message that has to wait.
+    private func acknowledgesOnReceipt(_ sender: UInt32, toward side: SideID) -> Bool {
+        guard queues[side][sender]?.count ?? 0 < configuration.limits.shortQueue else { return false }
+        return !has(.barriers, side) || isOperational[side] && queues[side][sender]?.isClear != false
     }
 
     func hasRecipient(_ message: SideMessage, on side: SideID) -> Bool {

@@ -37,7 +37,6 @@ extension Bridge {
         proxies[side][node] = proxy
         raise(.addressRefused(node: node, side: side, holder: holder), at: now, into: &actions)
         actions.append(.note(.proxy(node, .waiting, side: side)))
-        renewVotes(on: side, at: now, into: &actions)
         noteProxyDeadline()
     }
 
@@ -79,10 +78,7 @@ extension Bridge {
         guard let known = natives[side][member.id], known != member else { return }
         let merged = NativeMember(id: member.id, name: member.name ?? known.name, votes: member.votes ?? known.votes)
         natives[side][member.id] = merged
-        guard let votes = merged.votes, votes != known.votes ?? nodes[member.id]?.votes,
-            let proxy = proxies[side.other][member.id], proxy.isMember, !proxy.withholdsVotes
-        else { return }
-        actions.append(.order(.setVotes(votes, proxy: member.id), on: side.other))
+        updateVotes(of: member.id, on: side.other, into: &actions)
     }
 
     mutating func memberDown(
@@ -98,7 +94,7 @@ extension Bridge {
         guard natives[side].removeValue(forKey: node) != nil else { return }
         listeners[side][node] = nil
         interruptedPorts[side][node] = nil
-        if natives[side].isEmpty { exclusions[side] = nil }
+        if natives[side].isEmpty { isExcluding[side] = false }
         actions.append(.note(.memberDown(node, departure, side: side)))
         noteGaps(after: departure, of: node, from: side)
         if proxies[side.other][node] == nil {
@@ -188,14 +184,14 @@ extension Bridge {
             interruptedSenders[side].removeAll()
             interruptedSenders[side.other].remove(node)
             dispatch(node, to: side, at: now, into: &actions)
-            endExclusion(by: side, at: now, into: &actions)
+            updateVotes(of: node, on: side, into: &actions)
+            setExcluding(false, side, into: &actions)
         case (.gone(let loss), .joining), (.gone(let loss), .member), (.gone(let loss), .draining):
             lost(node, loss, on: side, at: now, into: &actions)
         case (.gone, .leaving):
             gone(node, on: side, at: now, into: &actions)
         case (.joining, _), (.member, _), (.gone, _): break
         }
-        renewVotes(on: side, at: now, into: &actions)
         noteProxyDeadline()
     }
 
@@ -233,16 +229,15 @@ extension Bridge {
 
     private mutating func admit(_ node: UInt32, on side: SideID, into actions: inout [BridgeAction]) {
         guard let configured = nodes[node] else { return }
-        let withholds = withholdsVotes(on: side)
         var identity = ProxyIdentity(
             id: node,
             name: configured.name,
-            votes: withholds || witnesses[side] == node ? 0 : natives[side.other][node]?.votes ?? configured.votes,
+            votes: votes(of: node, on: side),
             openPorts: listeners[side.other][node] ?? []
         )
         identity.hiddenPorts = uncarriedPorts[side.other]
         proxies[side][node]?.hiddenPorts = identity.hiddenPorts
-        proxies[side][node]?.withholdsVotes = withholds
+        proxies[side][node]?.votes = identity.votes
         // Clients have seen the whole node leave since that gap.
         _ = queues[side][node]?.takeGap()
         proxies[side][node]?.state = .joining

@@ -20,8 +20,8 @@ struct Proxy: Sendable {
     var notBefore: Instant?
     /// The ports that its side was last ordered to hide.
     var hiddenPorts: Set<UInt8> = []
-    /// Whether it was admitted during an `Exclusion`.
-    var withholdsVotes = false
+    /// The votes that its side was last ordered to give it.
+    var votes: UInt32 = 0
 
     var phase: ProxyPhase {
         switch state {

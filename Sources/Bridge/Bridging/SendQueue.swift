@@ -36,6 +36,9 @@ struct SendQueue: Sendable {
     var isEmpty: Bool { waiting.isEmpty && outstanding.isEmpty }
     var oldest: Instant? { outstanding.first?.arrival ?? waiting.first?.arrival }
 
+    /// Whether nothing holds the next message back.
+    var isClear: Bool { waiting.isEmpty && doubts.isEmpty && gaps.isEmpty && closes.isEmpty }
+
     private var isIdle: Bool { isEmpty && gaps.isEmpty && closes.isEmpty }
 
     /// The ports whose programs could miss something if the queue were lost.

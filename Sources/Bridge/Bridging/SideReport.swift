@@ -56,6 +56,8 @@ public enum SideReport: Sendable, Hashable {
     case needsVotes
     /// A native member has quorum with so many members, and no proxy is among them. Repeated while that lasts.
     case hasOwnQuorum(members: Int)
+    /// The members that seemed to have dropped the proxies count them after all, or are gone.
+    case countsProxies
     /// A native member does not answer, or answers again. Its side may take much longer to declare it dead.
     case reachable(UInt32, Bool)
     /// These native members, ascending, each master a transition that makes no progress. Empty when that is over.

@@ -34,6 +34,9 @@ public struct BridgeEngine: Sendable {
     private var reports: [SideReport] = []
     private var hasReportedStop = false
     private var predecessor: ResumeState?
+    private let isPredecessorOld: Bool
+    /// An old state, until a legacy member's HELLO confirms or refutes it.
+    private var unconfirmed: ResumeState?
     private var awaitsResumeOutcome = false
     /// Counts the core's actions, except those for messages.
     private var revision: UInt64 = 0
@@ -50,6 +53,7 @@ public struct BridgeEngine: Sendable {
     /// A bridge that does nothing until `start`. `seed` feeds the proxies' random numbers.
     public init(configuration: BridgeEngineConfiguration, seed: UInt64) {
         sides = configuration.sides(seed: seed)
+        isPredecessorOld = configuration.isPredecessorOld
         hasCheckpoints = configuration.totem.cman == nil
         var core = BridgeConfiguration(
             nodes: configuration.nodes.map { BridgeNode(id: $0.id, name: $0.name, votes: $0.votes) },
@@ -61,6 +65,7 @@ public struct BridgeEngine: Sendable {
         if configuration.predecessor?.cluster == cmanClusterNumber(configuration.clusterName.utf8) {
             predecessor = configuration.predecessor
             if !hasCheckpoints { predecessor?.checkpoint = nil }
+            if isPredecessorOld { unconfirmed = predecessor.take() }
         }
     }
 
@@ -71,6 +76,10 @@ public struct BridgeEngine: Sendable {
     public mutating func start(at now: Instant, into effects: inout BridgeEffects) {
         for side in SideID.allCases { sides[side][0].beginSuccession(at: now, into: &effects) }
         if let predecessor { resume(predecessor, at: now, into: &effects) }
+        // The answers also show whether members that the proxies must join again have quorum without them.
+        if let state = resumeOutcome == nil ? unconfirmed : predecessor {
+            askForHellos(of: state.legacyMembers.map(\.id), into: &effects)
+        }
         settle(at: now, into: &effects)
     }
 
@@ -87,7 +96,13 @@ public struct BridgeEngine: Sendable {
             case .group(let side, let interface): (side, interface, nil)
             case .proxy(let node, let side, let interface): (side, interface, node)
             }
-        if now < pauseEnd, side == .totem, progressOfQueues?.unfinishedOnRing.isEmpty == true { return }
+        if now < pauseEnd, side == .totem, progress?.unfinishedOnRing.isEmpty == true { return }
+        if side == .legacy, let isConfirmed = unconfirmed?.isConfirmed(by: datagram), let state = unconfirmed.take(),
+            isConfirmed
+        {
+            predecessor = state
+            resume(state, at: now, into: &effects)
+        }
         sides[side][0].receive(datagram, from: source, interface: interface, proxy: proxy, at: now, into: &effects)
         settle(at: now, into: &effects)
     }
@@ -249,8 +264,8 @@ public struct BridgeEngine: Sendable {
         return RingDoubts(unconfirmedMerge: side.unconfirmedMerge, timeSinceStall: side.timeSinceStall(at: now))
     }
 
-    /// Whether the Totem proxies are without votes, because the legacy side has quorum and admits no proxy.
-    package var withholdsLegacyVotes: Bool { bridge.withholdsVotes(on: .totem) }
+    /// Whether the Totem proxies are without votes, because the legacy side has quorum and has rejected a proxy.
+    package var withholdsLegacyVotes: Bool { bridge.isRejected(by: .legacy) }
 
     /// The CPG groups that are not bridged although their names suggest it, with the nodes of their processes.
     package var misnamedGroups: [String: Set<UInt32>] { (sides.totem[0] as? TotemSide)?.misnamedGroups ?? [:] }
@@ -269,6 +284,8 @@ public struct BridgeEngine: Sendable {
             state.ringMembers = ResumeState.Member.all(on: status.sides.totem)
         }
         for side in SideID.allCases { sides[side][0].record(in: &state) }
+        // Otherwise a bridge that keeps crashing would go on voting for ring nodes that no process has seen.
+        if isPredecessorOld, isResuming { state.membership = nil }
         state.checkpoint?.interruptions = SideID.allCases.flatMap { side in
             bridge.interruptedPorts[side].sorted { $0.key < $1.key }
                 .map { Checkpoint.Interruption(node: $0.key, ports: PortMask($0.value)) }
@@ -284,12 +301,6 @@ public struct BridgeEngine: Sendable {
 
     /// Nil while a successor could not tell what it has missed. Store it before the effects are carried out.
     package var progress: MessageProgress? {
-        var progress = progressOfQueues
-        progress?.unfinishedOnRing.formUnion(sides.legacy[0].unreliablePorts)
-        return progress
-    }
-
-    private var progressOfQueues: MessageProgress? {
         guard let position = sides.totem[0].restingPosition else { return nil }
         var unfinished = bridge.unfinishedPorts(on: .legacy)
         unfinished.formUnion(sides.legacy[0].unfinishedPorts)
@@ -311,7 +322,7 @@ public struct BridgeEngine: Sendable {
             sides.legacy[0].pause(until: pauseEnd)
             settle(at: now, into: &effects)
         }
-        guard now < pauseEnd, let progress = progressOfQueues else { return false }
+        guard now < pauseEnd, let progress else { return false }
         return progress.unfinishedOnLegacy.isEmpty && progress.unfinishedOnRing.isEmpty
     }
 
@@ -360,7 +371,10 @@ public struct BridgeEngine: Sendable {
         if let resumeOutcome, resumeOutcome != .resumed, sides.totem[0].presumption != nil {
             sides.totem[0].endPresumption(at: now)
         }
-        if sides.legacy[0].presumption == nil, sides.totem[0].presumption == nil { predecessor = nil }
+        if sides.legacy[0].presumption == nil, sides.totem[0].presumption == nil {
+            predecessor = nil
+            revision += 1
+        }
     }
 
     private mutating func followResumeOutcome(at now: Instant) {

@@ -122,6 +122,8 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
     package var mayShareHostWithNode = false
     /// The recent state of the process whose proxies this one continues.
     var predecessor: ResumeState?
+    /// Whether `predecessor` counts only once a legacy member has confirmed it.
+    var isPredecessorOld = false
 
     /// A bridge for `nodes` of cluster `clusterName`; expected votes are those of all nodes, the rest has the
     /// protocols' defaults.

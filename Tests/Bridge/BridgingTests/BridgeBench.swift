@@ -91,8 +91,10 @@ struct BridgeBench {
     }
 
     /// Natives 1, 2 on the first side, 3, 4 on the second, their proxies members, both sides operational.
-    static func upgrading() -> BridgeBench {
-        var bench = BridgeBench()
+    static func upgrading(shortQueue: Int = BridgeLimits().shortQueue) -> BridgeBench {
+        var configuration = configuration()
+        configuration.limits.shortQueue = shortQueue
+        var bench = BridgeBench(configuration: configuration)
         for node: UInt32 in [1, 2] { bench.memberUp(node, on: .legacy) }
         for node: UInt32 in [1, 2] { bench.join(node, on: .totem) }
         for node: UInt32 in [3, 4] { bench.memberUp(node, on: .totem) }

@@ -26,8 +26,16 @@ import Testing
         orders.compactMap { if case .send(_, let tag) = $0 { tag } else { nil } }
     }
 
-    @Test func anAcknowledgementMeansOrdered() throws {
+    @Test func aShortQueueIsAcknowledgedOnReceiptAndItsLossWouldBeAnnounced() {
         var bench = BridgeBench.upgrading()
+        for receipt: UInt64 in 1...65 { bench.report(.message(message(1, receipt: receipt)), from: .legacy) }
+        #expect(bench.orders(to: .legacy) == (1...64).map { SideOrder.acknowledge(Receipt($0)) })
+        #expect(bench.bridge.unfinishedPorts(on: .totem).ports == [11])
+        #expect(bench.bridge.status(at: bench.now).counters.acknowledgedEarly.legacy == 0)
+    }
+
+    @Test func behindALongQueueAnAcknowledgementMeansOrdered() throws {
+        var bench = BridgeBench.upgrading(shortQueue: 0)
         bench.report(.message(message(1, receipt: 9)), from: .legacy)
         let orders = bench.orders(to: .totem)
         let tag = try #require(tags(orders).first)
@@ -43,7 +51,7 @@ import Testing
     }
 
     @Test func aRingThatReformsHoldsNoAcknowledgementLongerThanPromised() throws {
-        var bench = BridgeBench.upgrading()
+        var bench = BridgeBench.upgrading(shortQueue: 0)
         bench.report(.operational(false), from: .totem)
         bench.report(.message(message(1, 0, [1], receipt: 1)), from: .legacy)
         bench.advance(by: .milliseconds(399))
@@ -88,6 +96,7 @@ import Testing
     @Test func aFullQueueRefuses() {
         var configuration = BridgeBench.configuration()
         configuration.limits.queueMessages = 3
+        configuration.limits.shortQueue = 0
         var bench = BridgeBench(configuration: configuration)
         bench.memberUp(1, on: .legacy)
         bench.memberUp(4, on: .totem)

@@ -43,7 +43,10 @@ struct ScriptedCluster {
 
     init(seed: UInt64) {
         random = RandomSource(seed: seed)
-        bridge = Bridge(configuration: BridgeBench.configuration())
+        var configuration = BridgeBench.configuration()
+        // These senders are too slow to fill the usual queue.
+        configuration.limits.shortQueue = 2
+        bridge = Bridge(configuration: configuration)
         for node: UInt32 in 1...3 { schedule(.up(node, .legacy), in: .zero) }
         for node: UInt32 in 4...6 {
             schedule(.up(node, .totem), in: .milliseconds(Int64.random(in: 0...3000, using: &random)))

@@ -30,6 +30,16 @@ import WireFormat
     }
 }
 
+extension ReceivedMessages {
+    fileprivate init(restoring sequences: [UInt32: UInt16]) { self.init(restoring: sequences, timers: CmanTimers()) }
+
+    fileprivate mutating func receive(_ message: CmanUserMessage, content: UInt8 = 0, by proxy: UInt32, at now: Instant)
+        -> Verdict
+    {
+        [content].withUnsafeBytes { receive(message, payload: $0, by: proxy, at: now) }
+    }
+}
+
 @Suite struct ReceivedMessagesTests {
     private func message(_ sequence: UInt16, held: UInt64?) -> CmanUserMessage {
         CmanUserMessage(
@@ -65,26 +75,27 @@ import WireFormat
         #expect(received.release(Receipt(2)).map(\.proxy) == [3])
     }
 
-    /// HELLOs consume sequence numbers too, so after two days any number is possible, and none marks a message as old.
-    @Test(arguments: [6, 999, 33_769, 40_000] as [UInt16]) func afterAPauseEveryNumberIsNew(sequence: UInt16) {
-        var received = ReceivedMessages(restoring: [:])
-        let pause = Instant.zero + .seconds(45 * 3600)
-        #expect(received.receive(message(1000, held: 1), by: 3, at: .zero) == .new(Receipt(1)))
-        #expect(received.receive(message(sequence, held: 2), by: 4, at: .zero + .milliseconds(5)) == .stale)
-        #expect(received.receive(message(sequence, held: 3), by: 3, at: pause) == .new(Receipt(2)))
-        #expect(received.receive(message(1000, held: nil), by: 3, at: .zero) == .new(nil))
-        #expect(received.receive(message(sequence, held: nil), by: 4, at: .zero + .milliseconds(5)) == .stale)
-        #expect(received.receive(message(sequence, held: nil), by: 3, at: pause) == .new(nil))
+    /// A kernel sends its last two copies after 2 s and 3 s.
+    @Test func aNewMessageCanHaveAnyNumber() {
+        for sequence in 1...UInt16.max {
+            var received = ReceivedMessages(restoring: [:])
+            for tag: UInt64? in [1, nil] { _ = received.receive(message(1000, held: tag), by: 3, at: .zero) }
+            let time: Instant = (936..<1000).contains(sequence) ? .zero + .seconds(2) : .zero
+            let verdicts = [
+                received.receive(message(sequence, held: nil), content: 1, by: 4, at: .zero),
+                received.receive(message(sequence, held: 2), content: 1, by: 4, at: time),
+            ]
+            if verdicts != [.new(nil), .new(Receipt(2))] { Issue.record("\(sequence): \(verdicts)") }
+        }
     }
 
     @Test func oldNumbersEndWithAJoin() {
         var received = ReceivedMessages(restoring: [1: 500])
-        received.forgetOldMessages(at: .zero)
+        received.forgetRestored()
         #expect(received.receive(message(500, held: 1), by: 3, at: .zero) == .new(Receipt(1)))
         _ = received.release(Receipt(1))
-        received.forgetOldMessages(at: .zero + .seconds(1))
+        received.forgetRestored()
         #expect(received.receive(message(500, held: 2), by: 4, at: .zero + .seconds(1)) == .released)
-        received.forgetOldMessages(at: .zero + .seconds(60))
         #expect(received.receive(message(500, held: 3), by: 3, at: .zero + .seconds(60)) == .new(Receipt(2)))
     }
 
@@ -102,7 +113,7 @@ import WireFormat
     @Test func messagesWithoutAcknowledgementAreReportedOnceToo() {
         var received = ReceivedMessages(restoring: [:])
         #expect(received.receive(message(8, held: nil), by: 3, at: .zero) == .new(nil))
-        #expect(received.receive(message(8, held: nil), by: 4, at: .zero) == .stale)
+        #expect(received.receive(message(8, held: nil), by: 4, at: .zero) == .copy)
         // It overtook a reliable one.
         #expect(received.receive(message(7, held: 1), by: 3, at: .zero) == .new(Receipt(1)))
         received.forget(1, keepRestored: false)

@@ -373,6 +373,8 @@ final class Lab {
     /// A program of legacy member `id` listens on `port`.
     func listen(_ id: UInt32, on port: UInt8) { command(legacy: id) { node, _, _ in node.openPort(port) } }
 
+    func close(_ port: UInt8, onLegacy id: UInt32) { command(legacy: id) { $0.closePort(port, at: $1, into: &$2) } }
+
     /// A program of legacy member `id` asks whether `node` listens.
     func probe(_ node: UInt32, fromLegacy id: UInt32) {
         command(legacy: id) { $0.probeListener(node: node, port: Self.port, at: $1, into: &$2) }
@@ -427,6 +429,10 @@ final class Lab {
         command(totem: id) { processor, now, effects in
             processor.join(group: group, pid: Self.pid, at: now, into: &effects)
         }
+    }
+
+    func leaveGroup(_ id: UInt32, _ group: String) {
+        command(totem: id) { $0.leave(group: group, pid: Self.pid, at: $1, into: &$2) }
     }
 
     // MARK: Administrators
@@ -586,6 +592,11 @@ final class Lab {
     func legacyMembers(_ id: UInt32) -> [UInt32] { node(id)?.members.filter { $0.state == .member }.map(\.id) ?? [] }
 
     func totemMembers(_ id: UInt32) -> [UInt32] { processor(id).map { program.members(of: $0) } ?? [] }
+
+    func isQuorate(_ id: UInt32) -> Bool {
+        node(id).map { $0.state != .left && $0.quorum.isQuorate }
+            ?? (processor(id).flatMap { program.quorum(of: $0) }?.isQuorate == true)
+    }
 
     /// Whether every native member lists exactly `members` and has quorum.
     func agree(on members: [UInt32]) -> Bool {

@@ -13,7 +13,7 @@ import VirtualNetworking
     /// Kernels 1 and 2, and ring nodes 3 and 4, so that neither side has quorum without the proxies.
     private final class Halves {
         let lab: Lab
-        private var sent: UInt32 = 0
+        private var sent: [UInt32: UInt32] = [:]
         private var before: [Int?] = []
 
         init(_ generation: TotemGeneration = .corosync3, resumes: Bool = true) {
@@ -41,14 +41,19 @@ import VirtualNetworking
         }
 
         /// Nodes 1 and 3 broadcast four times a second.
-        func stream(for time: Interval) {
+        func stream(for time: Interval, fromKernel: Bool = true) {
             let end = lab.now + time
             while lab.now < end {
-                sent += 1
-                lab.sendFromLegacy(1, numbers: sent...sent)
-                lab.sendFromTotem(3, numbers: sent...sent)
+                if fromKernel { lab.sendFromLegacy(1, numbers: nextNumber(of: 1)) }
+                lab.sendFromTotem(3, numbers: nextNumber(of: 3))
                 lab.run(for: .milliseconds(250))
             }
+        }
+
+        private func nextNumber(of sender: UInt32) -> ClosedRange<UInt32> {
+            let number = sent[sender, default: 0] + 1
+            sent[sender] = number
+            return number...number
         }
 
         func restart(during body: () -> Void) {
@@ -61,7 +66,7 @@ import VirtualNetworking
         func expectStreams() throws {
             for (sender, program) in [(UInt32(1), try #require(lab.totem[4])), (3, try #require(lab.legacy[2]))] {
                 let stream = program.inbox.enumerated().filter { $0.element.source == sender }
-                #expect(stream.last?.element.number == sent, "\(lab.description)")
+                #expect(stream.last?.element.number == sent[sender], "\(lab.description)")
                 for (last, next) in zip(stream, stream.dropFirst()) where last.element.number + 1 != next.element.number
                 {
                     #expect(last.element.number < next.element.number)
@@ -111,21 +116,45 @@ import VirtualNetworking
         #expect(lab.bridge?.status(at: lab.now).counters.gaps == PerSide(both: 0))
     }
 
-    @Test func theLossOfAMessageThatNoKernelRepeatsIsAnnounced() throws {
+    @Test func anEarlierMessageWithoutAcknowledgementLeavesNoGap() {
         let halves = Halves()
         let lab = halves.lab
         lab.sendUnreliably(2, number: 1)
         lab.run(for: .seconds(2))
-        halves.restart {
-            lab.sendUnreliably(2, number: 2)
-            lab.run(for: .milliseconds(200))
-        }
+        let notices = lab.totem[4]?.notices
+        halves.restart {}
         lab.run(for: .seconds(3))
-        lab.sendUnreliably(2, number: 3)
+        lab.sendUnreliably(2, number: 2)
         lab.run(for: .seconds(1))
-        let program = try #require(lab.totem[4])
-        #expect(lab.received(by: 4, from: 2).map(\.number) == [1, 3])
-        #expect(program.notices[program.inbox.count - 1]?.contains(2) == true)
+        #expect(lab.received(by: 4, from: 2).map(\.number) == [1, 2] && lab.totem[4]?.notices == notices)
+    }
+
+    @Test(arguments: [11, 15] as [Int64]) func anOldStateIsResumedWhileTheKernelsCountItsProxies(seconds: Int64) throws
+    {
+        let halves = Halves()
+        let lab = halves.lab
+        let generation = lab.node(1)?.generation
+        for _ in 1...2 {
+            lab.run(for: .seconds(2))
+            halves.restart { halves.stream(for: .seconds(seconds), fromKernel: false) }
+            halves.stream(for: .seconds(10))
+            #expect(lab.bridge?.resumeOutcome == .resumed && lab.node(1)?.generation == generation)
+        }
+        halves.expectAgreement(on: lab.nodes)
+        try halves.expectStreams()
+    }
+
+    @Test(arguments: [true, false]) func anOldStateLendsNoVotesUntilAKernelConfirmsIt(isCut: Bool) {
+        let halves = Halves()
+        let lab = halves.lab
+        halves.restart {
+            lab.cutLegacy(isCut)
+            lab.run(for: .seconds(isCut ? 12 : 60))
+        }
+        lab.run(for: .seconds(1))
+        #expect(lab.bridge?.resumeOutcome == nil && lab.held.totem.isEmpty == isCut)
+        lab.cutLegacy(false)
+        halves.expectAgreement(on: lab.nodes)
     }
 
     @Test func aKillWithABacklogLeavesAGapOnlyOnItsPort() throws {

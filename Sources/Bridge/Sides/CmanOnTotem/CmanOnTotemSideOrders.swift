@@ -62,9 +62,8 @@ extension CmanOnTotemSide {
             if ring.natives[node] != nil { ring.farewells[node] = .killed }
             run(index, at: now, into: &effects) { $0.cmanKill(node, at: now, into: &$1) }
         case .setVotes(let votes, let proxy):
-            reconfigure(proxy, at: now, into: &effects) {
-                $0.cmanReconfigure(votes: votes, of: proxy, at: now, into: &$1)
-            }
+            guard let index = ring.index(of: proxy) else { return }
+            run(index, at: now, into: &effects) { $0.announce(votes: votes, of: proxy, at: now, into: &$1) }
         case .setExpectedVotes(let votes, let proxy):
             reconfigure(proxy, at: now, into: &effects) { $0.cmanReconfigure(expectedVotes: votes, at: now, into: &$1) }
         case .setConfigurationVersion(let version, let proxy):

@@ -10,21 +10,21 @@ import WireFormat
 /// numbers all its packets, so a lost message shows as a skipped number. Most skipped numbers are harmless, which a
 /// later HELLO with the proxies' own view proves.
 struct Continuity: Sendable {
-    private var latest: UInt16?
+    private var latest: (sequence: UInt16, expiry: Instant)?
     /// Whether a number was skipped since the last application message.
     private var hasSkipped = true
     /// While messages wait for a HELLO: how often the member was asked for one, and when it may be asked again.
     var enquiry: (count: Int, next: Instant)?
 
     /// How far the number of a retransmitted or overtaken packet can lag behind.
-    private static let longestLag: UInt16 = 64
+    static let longestLag: UInt16 = 64
 
     /// Notes the number of a packet, and returns whether it is the newest.
-    mutating func advance(to sequence: UInt16) -> Bool {
-        if let latest, latest &- sequence <= Self.longestLag { return false }
+    mutating func advance(to sequence: UInt16, at now: Instant, _ timers: CmanTimers) -> Bool {
+        if let latest, latest.sequence &- sequence <= (now < latest.expiry ? Self.longestLag : 0) { return false }
         // No packet has the number 0.
-        if latest.map({ max(1, $0 &+ 1) }) != sequence { hasSkipped = true }
-        latest = sequence
+        if latest.map({ max(1, $0.sequence &+ 1) }) != sequence { hasSkipped = true }
+        latest = (sequence, now + timers.longestReordering)
         return true
     }
 
@@ -48,7 +48,8 @@ extension LegacySide {
             let sender = UInt32(exactly: header.sourceID), observer.addresses[sender]?.contains(source) == true
         else { return }
         rollCall.hear(isMessage: PortMap.mappablePorts.contains(header.targetPort), at: now)
-        let isNewest = continuity[sender, default: Continuity()].advance(to: header.sequence)
+        let timers = configuration.legacy.timers
+        let isNewest = continuity[sender, default: Continuity()].advance(to: header.sequence, at: now, timers)
         if PortMap.mappablePorts.contains(header.targetPort) {
             guard let target = UInt32(exactly: header.targetID), target != 0, natives[target] == nil,
                 !proxies.contains(where: { $0.id == target && $0.forwardsMessages })

@@ -20,14 +20,18 @@ struct DeadEnds: Sendable {
     /// The time of each native member's last HELLO, if that was quorate.
     var quorateHellos: [UInt32: Instant] = [:]
     /// The current input, if that is a HELLO.
-    var hello: CmanHello?
+    var hello: (sender: UInt32, body: CmanHello)?
+    /// The members that claim quorum without the proxies, while the proxies still take themselves for members.
+    var dissenters: Set<UInt32> = []
+    /// Until then, a claim of quorum rests on proxies that the members are about to drop.
+    var dependenceEnd = Instant.zero
     /// How often each member that is quorate alone was asked to count its votes.
     var recounts: [UInt32: Int] = [:]
     /// Since when the proxies have listed native members of which none is heard.
     var unheardSince: Instant?
 
     mutating func note(_ hello: CmanHello, from sender: UInt32, at now: Instant) {
-        self.hello = hello
+        self.hello = (sender, hello)
         quorateHellos[sender] = hello.isQuorate ? now : nil
         if !hello.isQuorateAlone { recounts[sender] = nil }
     }
@@ -143,12 +147,47 @@ extension LegacySide {
 
     /// Tells the bridge what a HELLO has shown about the quorum of members that have no proxy among them.
     mutating func reportOwnQuorum(at now: Instant) {
-        guard let hello = deadEnds.hello.take(), authority == nil else { return }
+        guard let (sender, hello) = deadEnds.hello.take(), pendingMembership == nil else { return }
+        if let authority {
+            noteDependence(in: proxies[authority].node.settledView, at: now)
+            return reportDissent(hello, from: sender, authority: authority)
+        }
+        deadEnds.dissenters = []
         if hello.isQuorate {
-            reports.append(.hasOwnQuorum(members: Int(hello.members)))
+            if now >= deadEnds.dependenceEnd { reports.append(.hasOwnQuorum(members: Int(hello.members))) }
         } else if !hearsQuorateMember(at: now) {
             reports.append(.needsVotes)
         }
+    }
+
+    /// A proxy that was dropped leaves only after several HELLOs, but the ring must lose the votes at the first.
+    private mutating func reportDissent(_ hello: CmanHello, from sender: UInt32, authority: Int) {
+        let members = Int(hello.members)
+        if hello.isQuorate, natives[sender] != nil, proxies[authority].node.hasMissedRemoval(before: hello),
+            canHaveOwnQuorum(members: members)
+        {
+            deadEnds.dissenters.insert(sender)
+            reports.append(.hasOwnQuorum(members: members))
+        } else if !deadEnds.dissenters.isEmpty {
+            if proxies[authority].node.sharesView(of: hello) { deadEnds.dissenters.remove(sender) }
+            deadEnds.dissenters.formIntersection(natives.keys)
+            if deadEnds.dissenters.isEmpty { reports.append(.countsProxies) }
+        }
+    }
+
+    /// Whether so many native members can have enough votes. In a transition, a HELLO still claims the old quorum.
+    func canHaveOwnQuorum(members: Int) -> Bool {
+        authority.map { canHaveOwnQuorum(members: members, in: proxies[$0].node.settledView) } ?? false
+    }
+
+    mutating func noteDependence(in view: SettledView, at now: Instant) {
+        deadEnds.dependenceEnd = canHaveOwnQuorum(members: natives.count, in: view) ? .zero : now + longestDisagreement
+    }
+
+    private func canHaveOwnQuorum(members: Int, in view: SettledView) -> Bool {
+        guard members <= natives.count else { return false }
+        let votes = natives.values.compactMap(\.votes).sorted().suffix(members)
+        return votes.reduce(view.deviceVotes, +) >= view.quorum.quorum
     }
 
     /// A quorum disk can make the claim true, so the bridge does not ask forever.

@@ -7,7 +7,7 @@ import WireFormat
 struct LegacyProxy: Sendable {
     /// Stored, because a getter can copy the whole proxy. For the same reason, the packet path scans proxies by index.
     let id: UInt32
-    let identity: ProxyIdentity
+    var identity: ProxyIdentity
     var addresses: [Endpoint]
     private(set) var node: CmanNode
     /// The engine's next deadline. Cached, because the engine's getter is mutating and the side's is not.

@@ -45,7 +45,6 @@ struct LegacySide: EngineSide {
     var pendingMembership: PendingMembership?
     var resumeOutcome: ResumeOutcome?
     var pauseEnd = Instant.zero
-    var unreliablePorts = PortMask()
     var revision: UInt64 = 0
     /// The node that the members were last seen to admit, until their transition ends. Its proxy may be newer than that
     /// join.
@@ -83,8 +82,8 @@ struct LegacySide: EngineSide {
             timers: configuration.legacy.timers
         )
         configVersion = configuration.legacy.configVersion
-        received = ReceivedMessages(restoring: configuration.reliableSequences)
-        prober = ListenerProber(ports: Set(configuration.ports.entries.keys))
+        received = ReceivedMessages(restoring: configuration.reliableSequences, timers: configuration.legacy.timers)
+        prober = ListenerProber(configuration)
     }
 
     /// The authoritative proxy: the lowest member, in the leading cluster if the proxies are in several.
@@ -198,6 +197,7 @@ struct LegacySide: EngineSide {
         case .kill: noteKill(packet.header, by: sender)
         case .barrier(let message): noteBarrier(message, packet.header, at: now, into: &effects)
         case .reconfig(let message):
+            deadEnds.dependenceEnd = .zero
             guard natives[sender] != nil, message.parameter == CmanParameter.configVersion.rawValue else { return }
             configVersion = message.value
             reports.append(.configurationVersion(message.value, by: sender))
@@ -210,6 +210,7 @@ struct LegacySide: EngineSide {
             deadlock.reset()
             rivalry.end()
             joiner = nil
+            if end.newNodeID != 0 { deadEnds.dependenceEnd = .zero }
             if end.totalVotes < end.quorum { solicitInvitation(at: now, into: &effects) }
         default:
             if observer.receive(packet.body, from: sender, at: now) { isStale = true }
@@ -278,7 +279,7 @@ struct LegacySide: EngineSide {
         }
         leaveDeadEnds(at: now, into: &effects)
         callRoll(at: now, into: &effects)
-        pollListeners(at: now, into: &effects)
+        refreshListeners(at: now, into: &effects)
         finishInput(at: now, into: &effects)
     }
 
@@ -315,7 +316,6 @@ struct LegacySide: EngineSide {
     /// A new proxy asks to join.
     mutating func admit(_ identity: ProxyIdentity, at now: Instant, into effects: inout BridgeEffects) {
         guard let position = add(identity, at: now) else { return }
-        prober.add(identity.openPorts)
         reports.append(.proxy(identity.id, .joining))
         guard pendingMembership == nil else { return }
         run(position, at: now, into: &effects) { $0.join(at: now, into: &$1) }
@@ -448,6 +448,7 @@ struct LegacySide: EngineSide {
         reportMembers()
         noteSilence(at: now)
         reportQuorum()
+        rollCall.heedsSilence = natives.count > 1 || canHaveOwnQuorum(members: 1)
         let isOperational = authority.map { !proxies[$0].node.isInTransition } ?? false
         if isOperational != wasOperational {
             wasOperational = isOperational

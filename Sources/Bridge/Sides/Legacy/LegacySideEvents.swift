@@ -18,7 +18,7 @@ extension LegacySide {
                 return
             }
             // A proxy that resumes has passed no barrier, so its predecessor's last message may still be repeated.
-            if pendingMembership == nil { received.forgetOldMessages(at: now) }
+            if pendingMembership == nil { received.forgetRestored() }
             for sender in continuity.keys { continuity[sender]?.forgetNumber() }
             reports.append(.proxy(proxy, .member))
             if authority == index { prober.probeNow(at: now) }
@@ -94,18 +94,19 @@ extension LegacySide {
             reports.append(.refused(.sourceNotMember, node: message.source))
             return acknowledge(message.heldAcknowledgement, of: index, at: now)
         }
-        switch received.receive(message, by: proxies[index].id, at: now) {
+        let proxy = proxies[index].id
+        switch engineEffects.withBytes(message.payload, { received.receive(message, payload: $0, by: proxy, at: now) })
+        {
         case .new(let receipt):
             // If this proxy knows a sender that has not been reported yet, report the sender first.
             if natives[message.source] == nil { reportMembers() }
-            if receipt == nil { unreliablePorts.insert(message.targetPort) }
             if receipt != nil { effects.report(.storeReliableSequence(sender: message.source, message.sequence)) }
             if receipt != nil, continuity[message.source]?.doubtsMessage(at: now) == true {
                 reports.append(.possiblyInterrupted(message.source))
             }
-            if !prober.ports.contains(message.targetPort) { prober.add([message.targetPort]) }
             // The sender has its source port open.
             if message.sourcePort > 2 {
+                prober.watch(message.sourcePort)
                 reports.append(.listening(node: message.source, port: message.sourcePort, true))
             }
             reports.append(
@@ -122,7 +123,9 @@ extension LegacySide {
             )
         case .released:
             acknowledge(message.heldAcknowledgement, of: index, at: now)
-        case .copy, .stale:
+        case .stale:
+            if let tag = message.heldAcknowledgement { call(index) { node, _ in node.disregard(tag) } }
+        case .copy:
             break
         }
     }

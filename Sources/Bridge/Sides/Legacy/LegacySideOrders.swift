@@ -35,14 +35,15 @@ extension LegacySide {
                 run(index, at: now, into: &effects) { $0.acknowledge(tag, at: now, into: &$1) }
             }
         case .openPort(let port, let proxy):
-            prober.add([port])
             survey(port, at: now, into: &effects)
             guard let index = index(of: proxy) else { return }
             proxies[index].usedPorts.insert(port)
+            proxies[index].identity.openPorts.insert(port)
             call(index) { node, _ in node.openPort(port) }
         case .closePort(let port, let proxy):
             guard let index = index(of: proxy) else { return }
             proxies[index].announcedPorts.insert(port)
+            proxies[index].identity.openPorts.remove(port)
             run(index, at: now, into: &effects) {
                 $0.openPort(port)
                 $0.closePort(port, at: now, into: &$1)

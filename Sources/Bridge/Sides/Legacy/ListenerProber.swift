@@ -9,26 +9,33 @@ struct ListenerProber: Sendable {
         var port: UInt8
     }
 
-    /// The period of the poll that shows silent listeners to the ring. No message depends on it.
     private static let period = Interval.seconds(10)
 
-    /// The ports to poll: mapped by name, listened to on the other side, or seen in messages.
-    private(set) var ports: Set<UInt8>
+    /// The members of a ring with cman answer `is_listening` from their records, which only a poll keeps current.
+    private let polls: Bool
+    private let namedPorts: Set<UInt8>
+    /// The ports that had a listener, whose PORTCLOSED the proxies may miss.
+    private var watched = PortMask()
     private(set) var nextDeadline: Instant?
     private var pending: [Probe: (proxy: UInt32, began: Instant)] = [:]
     /// When the last probe that was answered had begun.
     private var answers: [Probe: Instant] = [:]
 
-    init(ports: Set<UInt8>) { self.ports = ports }
+    init(_ configuration: BridgeEngineConfiguration) {
+        polls = configuration.totem.cman != nil
+        namedPorts = Set(configuration.ports.entries.keys)
+    }
 
-    mutating func add(_ ports: Set<UInt8>) { self.ports.formUnion(ports) }
+    mutating func watch(_ port: UInt8) { watched.insert(port) }
 
     mutating func probeNow(at now: Instant) { nextDeadline = now }
 
-    mutating func takeDuePorts(at now: Instant) -> [UInt8] {
-        guard let nextDeadline, nextDeadline <= now else { return [] }
-        self.nextDeadline = now + Self.period
-        return ports.sorted()
+    /// Returns nil unless a round is due. A port is watched again unless all members deny that they listen.
+    mutating func takeDuePorts(at now: Instant) -> Set<UInt8>? {
+        guard let nextDeadline, nextDeadline <= now else { return nil }
+        self.nextDeadline = polls ? now + Self.period : nil
+        defer { watched = PortMask() }
+        return namedPorts.union(watched.ports)
     }
 
     /// Returns false while the answer to the same probe is outstanding.
@@ -38,8 +45,9 @@ struct ListenerProber: Sendable {
         return true
     }
 
-    mutating func end(_ probe: Probe, isAnswered: Bool) {
-        if let began = pending.removeValue(forKey: probe)?.began, isAnswered { answers[probe] = began }
+    mutating func end(_ probe: Probe, isListening: Bool?) {
+        if isListening != false { watch(probe.port) }
+        if let began = pending.removeValue(forKey: probe)?.began, isListening != nil { answers[probe] = began }
     }
 
     /// The time since which all of `nodes` have answered for `port`.
@@ -48,13 +56,17 @@ struct ListenerProber: Sendable {
     }
 
     /// Forgets the probes to or from `node`, which is gone.
-    mutating func forget(_ node: UInt32) { pending = pending.filter { $0.key.node != node && $0.value.proxy != node } }
+    mutating func forget(_ node: UInt32) {
+        for (probe, entry) in pending where probe.node == node || entry.proxy == node { end(probe, isListening: nil) }
+    }
 }
 
 extension LegacySide {
-    mutating func pollListeners(at now: Instant, into effects: inout BridgeEffects) {
-        guard authority != nil else { return }
-        for port in prober.takeDuePorts(at: now) { survey(port, at: now, into: &effects) }
+    mutating func refreshListeners(at now: Instant, into effects: inout BridgeEffects) {
+        guard authority != nil, let ports = prober.takeDuePorts(at: now) else { return }
+        for port in ports.union(proxies.flatMap(\.identity.openPorts)).sorted() {
+            survey(port, at: now, into: &effects)
+        }
     }
 
     mutating func survey(_ port: UInt8, at now: Instant, into effects: inout BridgeEffects) {
@@ -67,7 +79,7 @@ extension LegacySide {
 
     /// `isListening` is nil if the node has not answered.
     mutating func noteListener(_ isListening: Bool?, on port: UInt8, of node: UInt32) {
-        prober.end(.init(node: node, port: port), isAnswered: isListening != nil)
+        prober.end(.init(node: node, port: port), isListening: isListening)
         guard let isListening, natives[node] != nil else { return }
         reports.append(.listening(node: node, port: port, isListening))
         reports.append(.surveyed(port: port, since: prober.oldestAnswer(for: port, of: natives.keys)))

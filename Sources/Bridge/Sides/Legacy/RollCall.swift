@@ -35,6 +35,8 @@ struct RollCall: Sendable {
     /// When any member was last heard; nil once its silence has begun a roll call.
     fileprivate var lastPacket: Instant?
     fileprivate var lastMessage: Instant?
+    /// The silence of a single member is more likely its own failure, and harmless unless it has quorum alone.
+    var heedsSilence = false
 
     mutating func forget(_ node: UInt32) {
         if pending[node]?.isOverdue == false { pending[node] = nil }
@@ -60,9 +62,8 @@ extension LegacySide {
         return packet - message <= configuration.legacy.timers.hello
     }
 
-    /// The silence of a single member is more likely its own failure, and it has no quorum without the ring.
     private var silenceLimit: Instant? {
-        guard natives.count > 1, callsRoll, let last = rollCall.lastPacket else { return nil }
+        guard rollCall.heedsSilence, callsRoll, let last = rollCall.lastPacket else { return nil }
         return last + (carriesMessages ? configuration.legacy.timers.retransmit : observer.longestSilence)
     }
 

@@ -74,7 +74,7 @@ extension LegacySide {
         presumption = Presumption(state.legacyMembers, until: deadline)
         for member in state.legacyMembers {
             natives[member.id] = member.native
-            prober.add(member.ports)
+            for port in member.ports { prober.watch(port) }
             reports += member.reports
         }
         guard !state.ringMembers.isEmpty else { return }
@@ -82,6 +82,7 @@ extension LegacySide {
         guard stored.proxies.keys.allSatisfy({ isConfigured($0, as: stored.view) }) else {
             return resumeOutcome = .reconfigured
         }
+        noteDependence(in: stored.view, at: now)
         let lostPorts = state.checkpoint?.progress?.unfinishedOnLegacy
         pendingMembership = PendingMembership(stored: stored, deadline: deadline, lostPorts: lostPorts)
     }

@@ -1,5 +1,7 @@
 import CmanNode
+import CmanWire
 import EngineKit
+import WireFormat
 
 /// What another process needs to continue a bridge's proxies, on the same host or on another
 /// (docs/internals/bridge-design.md#resuming-after-a-restart).
@@ -19,8 +21,8 @@ public struct ResumeState: Sendable, Hashable {
         var proxies: [UInt32: Set<UInt8>] = [:]
     }
 
-    /// The oldest state whose members a bridge presumes to be up. Idle kernels miss a proxy after 16 s at the earliest.
-    package static let lifetime = Interval.seconds(10)
+    /// Up to this age, a bridge presumes that the state's members are up without asking them first.
+    static let presumptionLimit = Interval.seconds(10)
 
     var cluster: UInt16 = 0
     var legacyMembers: [Member] = []
@@ -30,6 +32,15 @@ public struct ResumeState: Sendable, Hashable {
     var ringSequences: [UInt32: UInt64] = [:]
     var reliableSequences: [UInt32: UInt16] = [:]
     var checkpoint: Checkpoint?
+
+    /// Whether the legacy members still count the proxies; nil unless `datagram` is a HELLO of their cluster.
+    func isConfirmed(by datagram: UnsafeRawBufferPointer) -> Bool? {
+        guard let packet = try? CmanPacket(reading: datagram), packet.header.cluster == cluster,
+            case .hello(let hello) = packet.body, let membership,
+            let sender = UInt32(exactly: packet.header.sourceID), membership.view.members.contains(sender)
+        else { return nil }
+        return membership.proxies[sender] == nil && membership.view.matches(hello)
+    }
 }
 
 /// What became of the legacy proxies of the previous process.
@@ -55,6 +66,7 @@ extension BridgeEngineConfiguration {
 
     /// The same after a kill. The sequence numbers of `state` are ignored, because the stored ones are newer.
     package mutating func resumeMembers(of state: ResumeState, age: Interval) {
-        predecessor = (.zero...ResumeState.lifetime).contains(age) ? state : nil
+        isPredecessorOld = !(.zero...ResumeState.presumptionLimit).contains(age)
+        predecessor = isPredecessorOld && state.membership == nil ? nil : state
     }
 }

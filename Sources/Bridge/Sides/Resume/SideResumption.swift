@@ -30,9 +30,6 @@ protocol SideResumption: Sendable {
     /// The ports whose close or gap has not reached all members yet.
     var unfinishedPorts: PortMask { get }
 
-    /// The ports on which members have sent messages that they never repeat, so that any outage may lose some.
-    var unreliablePorts: PortMask { get }
-
     /// Ignores what the members will repeat for a successor.
     mutating func pause(until end: Instant)
 }
@@ -40,7 +37,6 @@ protocol SideResumption: Sendable {
 extension SideResumption {
     var restingPosition: UInt32? { nil }
     var unfinishedPorts: PortMask { PortMask() }
-    var unreliablePorts: PortMask { PortMask() }
     mutating func pause(until end: Instant) {}
 }
 

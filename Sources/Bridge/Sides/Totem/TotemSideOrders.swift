@@ -61,7 +61,8 @@ extension TotemSide {
             }
             if !isAccepted { reports.append(.refused(.queueFull, node: killer)) }
         case .setVotes(let votes, let proxy):
-            reconfigure(proxy, at: now, into: &effects) { $0.reconfigure(votes: votes, of: proxy, at: now, into: &$1) }
+            guard let index = ring.index(of: proxy) else { return }
+            run(index, at: now, into: &effects) { $0.announce(votes: votes, of: proxy, at: now, into: &$1) }
         case .setExpectedVotes(let votes, let proxy):
             reconfigure(proxy, at: now, into: &effects) { $0.reconfigure(expectedVotes: votes, at: now, into: &$1) }
         case .setConfigurationVersion, .barrier:

@@ -91,7 +91,7 @@ final class PairedCluster {
         }
         let host = BridgeHost(on: network, configuration: configuration, transport: transport)
         // Withheld votes would end the second quorum before `QuoratePartitions` reports it.
-        if !waitsForFence { host.configuration.limits.exclusion = .seconds(3600) }
+        host.configuration.limits.withholdsVotes = waitsForFence
         for node in transport.nodeIDs { network.join(proxyEndpoint(of: node), host: host.number, loopback: true) }
         host.answer = { [unowned self, unowned host] node, side, delay in
             after(delay) {
