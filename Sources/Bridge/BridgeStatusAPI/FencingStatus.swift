@@ -33,7 +33,8 @@ package struct FencingStatus: Codable, Sendable, Equatable {
             // A standby may have left the fence to Pacemaker.
             case .fenced: "\(name) was fenced successfully"
             case .confirmed: "\(name) was fenced by hand, as the administrator confirmed"
-            case .leftToPeers: "\(name) is not fenced by the bridge: that is up to the members of the \(side) side"
+            case .leftToPeers:
+                "\(name) may be healthy, and is not fenced by the bridge: that is up to the members of the \(side) side"
             case .manual: "\(name) is not fenced: its side has no member left, and the bridge is not set up to fence"
             case .unobserved: "\(name) is not fenced: the bridge did not see how it left the \(side) side"
             case .noQuorum: "\(name) is not fenced: the bridge is not in contact with a majority of the votes"

@@ -9,7 +9,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     /// The side on which a node is a native member, as far as the bridge knows.
     public enum NodeState: String, Codable, Sendable, CaseIterable {
         case legacy, totem, both
-        /// The node was a member, and has left.
+        /// The node was a member, and has left or is out of reach.
         case down
         /// The node has not been a member since the bridge started.
         case unheard
@@ -28,6 +28,18 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var standing: NodeState?
         /// Its name in corosync.conf and Pacemaker. Earlier versions do not report it.
         package var ringName: String?
+        /// True if `standing` is `down`, but the node has neither left nor been fenced, and so may be running.
+        /// Otherwise absent, as in earlier versions.
+        package var isUnreachable: Bool?
+
+        /// What to call the node while it is on neither side.
+        package var absence: String {
+            switch standing {
+            case .unheard: "not heard"
+            case .unseen: "not seen"
+            default: isUnreachable == true ? "unreachable" : "down"
+            }
+        }
 
         package init(
             id: UInt32,
@@ -298,6 +310,11 @@ public struct StatusDocument: Codable, Sendable, Equatable {
 
     /// A standby has no proxies, so its document says nothing about the nodes and the sides.
     package var isOfStandby: Bool { standby?.role == .standby }
+
+    /// The votes that `node` has now, which an upgrade shifts; the configured ones if the bridge does not know.
+    package func votes(of node: Node) -> UInt32 {
+        [legacy, totem].filter { $0.quorum != nil }.flatMap(\.natives).first { $0.id == node.id }?.votes ?? node.votes
+    }
 
     package init(
         cluster: String,

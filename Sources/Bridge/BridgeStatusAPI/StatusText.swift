@@ -84,17 +84,10 @@ package enum StatusText {
             return proxy.phase == .member ? side.name : "\(side.name) (\(proxy.phase))"
         }
         return [
-            node.name, "\(node.id)", "\(node.votes)", natives.isEmpty ? absence(node) : natives.joined(separator: "+"),
+            node.name, "\(node.id)", "\(status.votes(of: node))",
+            natives.isEmpty ? node.absence : natives.joined(separator: "+"),
             proxies.isEmpty ? "-" : proxies.joined(separator: ", "), node.legacyAddress, node.totemAddress,
         ]
-    }
-
-    private static func absence(_ node: StatusDocument.Node) -> String {
-        switch node.standing {
-        case .unheard: "not heard"
-        case .unseen: "not seen"
-        default: "down"
-        }
     }
 
     private static func describe(_ side: StatusDocument.Side) -> [String] {

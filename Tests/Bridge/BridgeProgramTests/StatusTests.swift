@@ -131,8 +131,8 @@ import Testing
 
     @Test func aNodeThatIsDownComesUpBeforeAnotherGoesDown() {
         let status = Self.document(legacy: [1, 2], totem: [])
-        #expect(status.problems == ["node3 is down: it is heard on neither side"])
-        #expect(status.nextStep.hasPrefix("node3 is down"))
+        #expect(status.problems == ["node3 is unreachable: it is heard on neither side"])
+        #expect(status.nextStep.hasPrefix("node3 is unreachable"))
         #expect(status.nextStep.contains("10.0.1.3"))
     }
 
@@ -153,7 +153,7 @@ import Testing
     @Test func problemsComeBeforeSteps() {
         var status = Self.document(legacy: [1, 2, 3], totem: [])
         status.totem.proxies[0].addressHolder = "02:00:00:00:00:09 on eth1 answers for it"
-        status.totem.quorum?.isQuorate = false
+        status.legacy.quorum?.isQuorate = false
         status.doubleIdentities = [2]
         let advice = Self.advice(status)
         let problems = advice.problems

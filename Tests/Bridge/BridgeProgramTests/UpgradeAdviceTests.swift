@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeStandby
 import BridgeStatusAPI
 import Bridging
 import EngineKit
@@ -44,7 +45,7 @@ import Testing
             StatusTests.advice(status, circumstances).nextStep.hasPrefix("wait, or fix this first: the ring stalls")
         )
         let departed = StatusTests.document(legacy: [1], totem: [3])
-        #expect(StatusTests.advice(departed, circumstances).nextStep.hasPrefix("node2 is down"))
+        #expect(StatusTests.advice(departed, circumstances).nextStep.hasPrefix("node2 is unreachable"))
         circumstances.ring = RingDoubts(unconfirmedMerge: [3])
         #expect(
             StatusTests.advice(status, circumstances).nextStep.contains("node3 rejoined the ring without a restart")
@@ -69,11 +70,12 @@ import Testing
             3: LastDeparture(side: .totem, departure: .unobserved),
         ]
         let advice = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
-        #expect(advice.problems.count == 1)
-        #expect(advice.problems[0].hasPrefix("no node is left on the legacy side, as at the end of an upgrade"))
-        #expect(advice.problems[0].hasSuffix("whose last known members were node2, node3"))
+        #expect(advice.problems.isEmpty)
         #expect(advice.nextStep.hasPrefix("start corosync on node1 ("))
         #expect(advice.nextStep.contains("lists all 3 nodes, the upgrade is done"))
+        circumstances.departures[1]?.departure = .killed
+        let killed = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
+        #expect(killed.problems.first?.hasPrefix("no node is left on the legacy side") == true)
         // The node was not shut down: either it has died or the bridge is cut off.
         circumstances.departures[1]?.departure = .died
         let lost = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
@@ -189,6 +191,14 @@ import Testing
         #expect(StatusTests.advice(status, circumstances).nextStep.hasPrefix("stop cman on node2"))
     }
 
+    @Test func extraVotesAreNoProblemButMustNotLeaveWithTheirNode() {
+        var status = StatusTests.document(legacy: [1], totem: [2, 3])
+        status.legacy.natives[0].votes = 2
+        status.totem.natives[0].votes = 0
+        let advice = StatusTests.advice(status)
+        #expect(advice.problems.isEmpty && advice.nextStep.hasSuffix("their configured votes, node1 first"))
+    }
+
     @Test func aLegacySideThatSaysSoIsNotQuorate() {
         var circumstances = UpgradeCircumstances()
         circumstances.isLegacyQuorate = false
@@ -232,6 +242,32 @@ import Testing
     func aDatagramThatIsNotSentIsExplained(_ code: Int32, _ remedy: String) {
         let text = SendFailureWatch.describe(SystemCallError("send to 10.0.1.3:5405", code: code))
         #expect(text.hasPrefix("the bridge cannot send to 10.0.1.3:5405: ") && text.contains(remedy))
+    }
+
+    @Test(arguments: Departure.allCases) func onlyALeaveOrAFenceShowsThatANodeIsDown(_ departure: Departure) {
+        var circumstances = UpgradeCircumstances()
+        circumstances.departures = [2: LastDeparture(side: .legacy, departure: departure)]
+        var status = StatusTests.document(legacy: [1], totem: [3])
+        func saysDown() -> Bool {
+            let advice = StatusTests.advice(status, circumstances)
+            return (advice.problems + [advice.nextStep]).contains { $0.contains("down") }
+        }
+        #expect(saysDown() == [.left, .removed].contains(departure))
+        let fenced = FencingStatus.Node(id: 2, name: "node2", side: "legacy", state: .fenced, failures: 0)
+        status.fencing = FencingStatus(method: .hook, nodes: [fenced])
+        #expect(saysDown())
+    }
+
+    @Test func aNodeBehindABrokenPathIsLeftOn() throws {
+        var status = StatusTests.document(legacy: [1], totem: [3])
+        let lost = FencingStatus.Node(id: 2, name: "node2", side: "legacy", state: .leftToPeers, failures: 0)
+        status.fencing = FencingStatus(method: .hook, nodes: [lost])
+        status.nodes[1].standing = .down
+        status.nodes[1].isUnreachable = true
+        StatusTests.advise(&status)
+        let text = StatusText.render(status)
+        #expect(text.contains(" unreachable ") && text.contains("leave it on") && !text.contains("down"))
+        #expect(try StatusCoding.encode(status).contains("\"standing\":\"down\""))
     }
 
     @Test func whatIsNotSeenIsNotCalledDown() {

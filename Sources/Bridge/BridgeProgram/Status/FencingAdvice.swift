@@ -12,7 +12,11 @@ extension FencingStatus.Node {
         case .fenced, .confirmed: nil
         case .waiting where hearsOthers, .running:
             "wait until \(name) is fenced, and do not start its services elsewhere before that"
-        case .leftToPeers: "check that the \(side) side has fenced \(name); then start it again, or run \(confirm)"
+        case .leftToPeers:
+            """
+            if the other nodes of the \(side) side still list \(name), leave it on, and repair its path to the \
+            bridge's host; if they have fenced it, start it again, or run \(confirm)
+            """
         case .failed: "fix the error in the bridge's log, or \(byHand)"
         case .unobserved:
             "check \(name), which may be healthy; only if you find that it is already off, run \(confirm)"

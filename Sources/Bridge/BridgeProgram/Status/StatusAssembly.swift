@@ -76,6 +76,9 @@ extension StatusDocument {
         nextStep = advice.nextStep
         pacemakerStep = advice.pacemakerStep
         isFinished = advice.isFinished
+        for index in nodes.indices where nodes[index].standing == .down && !advice.isKnownToBeDown(nodes[index]) {
+            nodes[index].isUnreachable = true
+        }
     }
 
     private static func state(of node: UInt32, _ status: BridgeStatus, _ circumstances: UpgradeCircumstances)

@@ -8,7 +8,8 @@ import UpgradeModel
 /// Derives the problems and the next safe upgrade step from a bridge's status.
 ///
 /// There are no problems if every configured node is heard on exactly one side, both sides are quorate, and messages
-/// cross the bridge without delay or loss. An operator or a script can wait for that before the next step.
+/// cross the bridge without delay or loss. An operator or a script can wait for that before the next step. Nor is a
+/// clean end a problem.
 struct UpgradeAdvice {
     /// Worst first; empty if nothing needs attention.
     private(set) var problems: [String] = []
@@ -44,7 +45,7 @@ struct UpgradeAdvice {
         // A departure explains a stall, and has better advice.
         if missing.isEmpty { problems += stallProblems }
         nextStep = step(missing)
-        problems = unfenced.map(\.summary) + problems + missing.map(\.problem)
+        problems = unfenced.map(\.summary) + problems + (isFinished ? [] : missing.map(\.problem))
         if let pair = status.missingStandby { problems.append(pair.summary) }
         if !circumstances.mayRunPacemaker { pacemakerStep = nil }
     }
@@ -61,6 +62,12 @@ struct UpgradeAdvice {
         let rest = departures.filter { $0 != MembershipHistory.LastDeparture(side: .totem, departure: .unobserved) }
         guard departures.count > 1, rest.count == 1, let last = rest[0] else { return false }
         return last.side == .legacy && [.left, .removed].contains(last.departure)
+    }
+
+    /// Silence proves nothing: the bridge may be the only one that cannot reach the node.
+    func isKnownToBeDown(_ node: StatusDocument.Node) -> Bool {
+        [.left, .removed].contains(circumstances.departures[node.id]?.departure)
+            || status.fencing?.nodes.contains { $0.id == node.id && $0.isFenced } == true
     }
 
     // MARK: Problems
@@ -187,8 +194,8 @@ struct UpgradeAdvice {
                 )
             }
         }
-        let hasMembers = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
-        if let quorum = side.quorum, hasMembers, !quorum.isQuorate {
+        // Proxies alone run nothing, and have no votes while their nodes have quorum without them.
+        if let quorum = side.quorum, !side.natives.isEmpty, !quorum.isQuorate {
             let votes = Phrase.count(Int(quorum.votes), "vote")
             problems.append("the \(side.name) side is not quorate: \(votes), \(quorum.needed) needed")
         }
@@ -320,33 +327,35 @@ struct UpgradeAdvice {
             switch circumstances.departures[node.id]?.departure {
             case .left?, .removed?: "it has left the \(circumstances.departures[node.id]?.side.name ?? "") side"
             case .died?: "it stopped responding"
-            case .killed?: "it was killed"
+            case .killed?: "a member has expelled it"
             case .unobserved?, nil: "it is heard on neither side"
             }
+        let state = "\(node.name) is \(isKnownToBeDown(node) ? "down" : "unreachable")"
+        let lead = isKnownToBeDown(node) ? "\(state):" : "\(state), but may be running: check it; if it has stopped,"
         for (side, place) in [(status.totem, "ring"), (status.legacy, "legacy side")]
         where side.proxies.contains(where: { $0.id == node.id && [.draining, .leaving].contains($0.phase) }) {
             return Absence(
-                problem: "\(node.name) is down: \(cause)",
+                problem: "\(state): \(cause)",
                 remedy: "wait until the proxy of \(node.name) has left the \(place)"
             )
         }
         if hasFailedInRing(node) {
             let bridge = node.name == status.standby?.peer ? "its bridge, " : ""
             return Absence(
-                problem: "\(node.name) is down: \(cause)",
+                problem: "\(state): \(cause)",
                 remedy:
                     """
-                    \(node.name) is down: start it on its new system with \(circumstances.totemAddresses(of: node)), \
+                    \(lead) start it on its new system with \(circumstances.totemAddresses(of: node)), \
                     and there start \(circumstances.totemDaemon), \(bridge)and then its resource manager; if they \
                     already run, check its log and firewall (UDP \(circumstances.totemPort))
                     """
             )
         }
         return Absence(
-            problem: "\(node.name) is down: \(cause)",
+            problem: "\(state): \(cause)",
             remedy:
                 """
-                \(node.name) is down: give its host the address \(circumstances.totemAddresses(of: node)) and start \
+                \(lead) give its host the address \(circumstances.totemAddresses(of: node)) and start \
                 \(circumstances.totemDaemon) there, or start cman again with \(node.legacyAddress); if either is already running, \
                 check its log and firewall (UDP \(circumstances.totemPort), \(circumstances.legacyPort))
                 """
@@ -399,6 +408,9 @@ struct UpgradeAdvice {
                 """
         }
         guard let node = candidates.last, let shortage = shortage(without: node) else { return "none" }
+        if status.votes(of: node) > node.votes {
+            return "hand the remaining services over; then give all nodes their configured votes, \(node.name) first"
+        }
         return
             "none: without \(node.name) \(shortage); \(circumstances.hasQuorumDisk ? "make sure that the votes of the quorum disk count (`cman_tool status`), " : "")raise votes or start another node first"
     }
@@ -434,7 +446,7 @@ struct UpgradeAdvice {
         // The ring gets the legacy nodes' votes only once they have admitted a proxy.
         let ring = status.legacy.quorum == nil && !legacy.isEmpty ? nil : status.totem.quorum?.margin
         for (side, margin) in [(status.legacy, status.legacy.quorum?.margin ?? counted), (status.totem, ring)] {
-            guard let rest = margin?.without(node.votes), !rest.isQuorate else { continue }
+            guard let rest = margin?.without(status.votes(of: node)), !rest.isQuorate else { continue }
             return "the \(side.name) side would have \(rest.total) of \(rest.needed) votes needed"
         }
         return nil

@@ -71,7 +71,7 @@ struct UpgradeView {
                     return .standIn(proxy.phase == .member ? "proxy" : "proxy: \(proxy.phase)")
                 }
                 guard ![.legacy, .totem, .both].contains(standing) else { return .nothing }
-                return .gone(standing == .unheard ? "not heard" : standing == .unseen ? "not seen" : "down")
+                return .gone(node.absence)
             }
             return (node.name, places)
         }
