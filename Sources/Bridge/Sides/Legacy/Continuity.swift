@@ -49,6 +49,7 @@ extension LegacySide {
         else { return }
         rollCall.hear(isMessage: PortMap.mappablePorts.contains(header.targetPort), at: now)
         let timers = configuration.legacy.timers
+        if !header.flags.contains(.noAck) { received.overhear(header.sequence, from: sender, at: now) }
         let isNewest = continuity[sender, default: Continuity()].advance(to: header.sequence, at: now, timers)
         if PortMap.mappablePorts.contains(header.targetPort) {
             guard let target = UInt32(exactly: header.targetID), target != 0, natives[target] == nil,

@@ -34,6 +34,8 @@ package struct ReceivedMessages: Sendable {
         var held: [(proxy: UInt32, tag: CmanTag)] = []
         /// When it was accepted. Nil if an earlier bridge process accepted it, which has left only its number.
         var arrival: Instant?
+        /// For such a number: when its sender was first seen to have gone on to another message.
+        var superseded: Instant?
     }
 
     private let timers: CmanTimers
@@ -51,7 +53,7 @@ package struct ReceivedMessages: Sendable {
 
     /// The restored sequence numbers of the senders that have sent nothing since.
     package var restored: [UInt32: UInt16] {
-        reliable.compactMapValues { $0.arrival == nil ? $0.identity.sequence : nil }
+        reliable.compactMapValues { $0.arrival == nil && $0.superseded == nil ? $0.identity.sequence : nil }
     }
 
     /// The number of the last reliable message that was accepted from each sender.
@@ -60,6 +62,14 @@ package struct ReceivedMessages: Sendable {
     /// A proxy has joined, so no copy of an old message can come: its sender has since passed the barrier of that join.
     /// A sender may have restarted while no proxy was a member, and a new message could have the old one's number.
     package mutating func forgetRestored() { reliable = reliable.filter { $0.value.arrival != nil } }
+
+    /// `sender` has sent a reliable message of any kind to anybody, so it no longer repeats an earlier one.
+    mutating func overhear(_ sequence: UInt16, from sender: UInt32, at now: Instant) {
+        guard let last = reliable[sender], last.arrival == nil, last.superseded == nil,
+            last.identity.sequence &- sequence > Continuity.longestLag
+        else { return }
+        reliable[sender]?.superseded = now
+    }
 
     /// Proxy `proxy` received `message` of a native member at `now`.
     package mutating func receive(
@@ -93,6 +103,7 @@ package struct ReceivedMessages: Sendable {
     /// Returns nil for a new message.
     private func recognise(_ identity: Identity, after last: Reliable, at now: Instant) -> Verdict? {
         let lag = last.identity.sequence &- identity.sequence
+        if let since = last.superseded { return lag == 0 && now - since < timers.longestReordering ? .stale : nil }
         guard let arrival = last.arrival else { return lag == 0 ? .released : nil }
         // A copy can have waited in the socket for as long as the members tolerate a stalled bridge.
         if identity == last.identity, now - arrival < timers.deadNode + timers.hello {
