@@ -14,6 +14,11 @@ import Testing
         print("bridge-ports", totals.sorted(by: <).map { "\($0.key): \($0.value)" })
     }
 
+    /// After a restart or a swap, a kernel's counter comes round to the number that the previous process has stored.
+    @Test(arguments: [77, 261, 309] as [UInt64]) func aStoredNumberHidesNoLaterMessage(seed: UInt64) {
+        #expect(PortComparison(seed: seed).differences == [])
+    }
+
     @Test func theRunsRestartAndSwap() {
         let runs = (1...2).map { PortComparison(seed: $0) }
         #expect(runs.contains { $0.restarts > 0 && $0.swaps > 0 && $0.observations > 100 })

@@ -13,6 +13,10 @@ package final class PortComparison {
     private static let callLimit = Interval.seconds(20)
     /// How often the process asks whether it can restart.
     private static let restartPoll = Interval.milliseconds(50)
+    /// A flood costs as much as many other runs.
+    private static let seedsPerFlood: UInt64 = 24
+    private static let floodWindow = 200
+    private static let shownObservations = 8
     private static let ringLoss = 0.005
     /// It keeps the order of packets. Kernels miscount an acknowledgement that is overtaken, and then reorder or lose
     /// their own messages, with or without a bridge (docs/protocol/cman-membership.md#b7).
@@ -36,14 +40,19 @@ package final class PortComparison {
         var random = RandomSource(seed: seed)
         let shape = PairedCluster.Shape(legacy: 1 + random.below(3), totem: 2 + random.below(2), separateHosts: 0)
         self.drains = drains
-        script = PortScript(nodes: shape.machines.count, seed: random.next())
         pair = PairedCluster(shape, seed: random.next())
+        let floods = seed.isMultiple(of: Self.seedsPerFlood)
+        script = PortScript(isLegacy: pair.nodes.isLegacy, floods: floods, seed: random.next())
         let expected = observeKernels(seed: random.next())
         let found = observeBridged(losesPackets: random.chance(0.3))
+        if expected.keys.contains(where: { $0.hasPrefix("members") }) { differences.append("pure cman lost a node") }
         observations = expected.values.reduce(0) { $0 + $1.count }
         for key in Set(expected.keys).union(found.keys).sorted() where expected[key] != found[key] {
-            let lists = [expected, found].map { $0[key, default: []].map { $0.prefix { $0 != "." } } }
-            differences.append("\(key): \(lists[0]) under cman, \(lists[1]) with the bridge")
+            let equal = zip(expected[key] ?? [], found[key] ?? []).prefix { $0 == $1 }.count
+            let lists = [expected, found].map {
+                $0[key, default: []].dropFirst(equal).prefix(Self.shownObservations).map { $0.prefix { $0 != "." } }
+            }
+            differences.append("\(key), after \(equal): \(lists[0]) under cman, \(lists[1]) with the bridge")
         }
     }
 
@@ -87,6 +96,9 @@ package final class PortComparison {
         -> [String: [String]]
     {
         let programs = PortPrograms(on: cluster)
+        func host(of node: Int) -> Int {
+            cluster.isLegacy[node] ? cluster.legacyHosts[node].number : cluster.totemHosts[node].number
+        }
         for step in script.steps {
             let deadline = cluster.network.now + Self.callLimit
             switch step {
@@ -103,6 +115,11 @@ package final class PortComparison {
             case .send(let node, let port, let target, let count, let length):
                 for _ in 0..<count { programs.send(length, on: port, from: node, to: target) }
             case .ask(let node, let port, let target): programs.ask(target, for: port, from: node)
+            case .jump(let jump): BusySender(jump, on: cluster, programs: programs).play(run: run)
+            case .flood(let node, let target, let count):
+                flood(count, from: node, to: target, programs, on: cluster.network, run: run)
+            case .stall(let node): cluster.network.pause(host(of: node))
+            case .resume(let node): cluster.network.resume(host(of: node))
             case .wait(let time): run(time)
             case .restart, .swap: administer(step)
             case .settle:
@@ -113,6 +130,27 @@ package final class PortComparison {
             }
         }
         return programs.observations
+    }
+
+    private func flood(
+        _ count: Int,
+        from node: Int,
+        to target: Int,
+        _ programs: PortPrograms,
+        on network: VirtualNetwork,
+        run: (Interval) -> Void
+    ) {
+        let port = PortScript.commonPort
+        let earlier = programs.received(on: port, from: node, at: target)
+        for sent in 1...count {
+            programs.send(0, on: port, from: node, to: target)
+            guard sent.isMultiple(of: Self.floodWindow) else { continue }
+            let deadline = network.now + Self.callLimit
+            while programs.received(on: port, from: node, at: target) < earlier + sent {
+                guard network.now < deadline else { return differences.append("a flood stalled at \(sent)") }
+                run(.milliseconds(5))
+            }
+        }
     }
 
     private func administer(_ step: PortScript.Step) {

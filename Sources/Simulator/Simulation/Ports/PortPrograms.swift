@@ -1,5 +1,6 @@
 import ClusterServices
 import CmanNode
+import CmanWire
 import EngineKit
 import TotemNode
 import VirtualNetworking
@@ -37,6 +38,10 @@ final class PortPrograms {
 
     func isBound(_ port: UInt8, on node: Int) -> Bool { bound[node].contains(port) }
 
+    func received(on port: UInt8, from peer: Int, at node: Int) -> Int {
+        observations[Self.stream(port, from: cluster.nodeIDs[peer], at: node)]?.count ?? 0
+    }
+
     // MARK: Calls
 
     func bind(_ port: UInt8, on node: Int) {
@@ -51,14 +56,15 @@ final class PortPrograms {
         cluster.totemHosts[node].command { _ = $0.leave(group: "cman.\(port)", pid: Self.pid, at: $1, into: &$2) }
     }
 
-    func send(_ length: Int, on port: UInt8, from node: Int, to target: Int?) {
+    func send(_ length: Int, on port: UInt8, from node: Int, to target: Int?, isReliable: Bool = true) {
         lastMessage += 1
         let number = Array("\(lastMessage)".utf8)
         let payload = number + [UInt8](repeating: UInt8(ascii: "."), count: max(0, length - number.count))
         let targetID = target.map { cluster.nodeIDs[$0] } ?? 0
+        let flags: CmanFlags = isReliable ? [] : .noAck
         cluster.legacyHosts[node].command { engine, now, effects in
             payload.withUnsafeBytes {
-                _ = try? engine.send($0, from: port, to: port, node: targetID, at: now, into: &effects)
+                _ = try? engine.send($0, from: port, to: port, node: targetID, flags: flags, at: now, into: &effects)
             }
         }
         let header = Self.bytes([UInt32(port) | UInt32(port) << 8, 0, cluster.nodeIDs[node], targetID])
@@ -141,9 +147,13 @@ final class PortPrograms {
 
     private static func port(of group: String) -> UInt8? { UInt8(group.dropFirst("cman.".count)) }
 
+    private static func stream(_ port: UInt8, from peer: UInt32, at node: Int) -> String {
+        "port \(port) from \(peer - 1) at \(node)"
+    }
+
     private func note(_ text: String, from peer: UInt32, _ port: UInt8, at node: Int) {
         guard isBound(port, on: node) else { return }
-        observations["port \(port) from \(peer - 1) at \(node)", default: []].append(text)
+        observations[Self.stream(port, from: peer, at: node), default: []].append(text)
     }
 
     private func note(_ isListening: Bool, from peer: UInt32, _ port: UInt8, at node: Int) {
