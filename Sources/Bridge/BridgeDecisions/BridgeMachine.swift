@@ -89,6 +89,7 @@ package struct BridgeMachine {
     {
         defer { lastReview = now }
         standby?.ring = surroundings.ring
+        standby?.isRingQuorate = surroundings.isRingQuorate
         // Without a carrier, this host must not let the other believe that the fault is there.
         standby?.hasRingLink = surroundings.hasLink.totem
         hasSeenCorosync = hasSeenCorosync || surroundings.ring != nil

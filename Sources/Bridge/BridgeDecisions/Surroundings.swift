@@ -5,6 +5,7 @@ import EngineKit
 package struct Surroundings {
     /// The members that the corosync of this host reports, including proxies; nil unless it answers.
     package var ring: Set<UInt32>?
+    package var isRingQuorate = false
     /// When the last datagram of each node arrived, on either side.
     package var lastHeard: [UInt32: Instant]
     /// Whether the interface of each side has a carrier.

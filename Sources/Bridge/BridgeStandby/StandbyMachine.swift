@@ -37,6 +37,7 @@ public struct StandbyMachine {
     package var briefing: Briefing?
     /// The members that the corosync of this host reports; nil unless it answers.
     package var ring: Set<UInt32>?
+    package var isRingQuorate = false
     package var hasRingLink = true
     /// See `PairHeartbeat.isCutOff`.
     package var isCutOff = false
@@ -399,7 +400,9 @@ public struct StandbyMachine {
         guard isGone, now - majoritySince > rules.helloPeriod + Self.lifetime else { return .waiting }
         let answers = rules.peerNode.map(heard.totem.contains) == true
         let hasLostOneLink = !answers && rules.peerNode.flatMap { ring?.contains($0) } == true
-        let mayRunServices = answers && !hasYielded && rules.isMajority(heard.totem)
+        // A shifted vote can give half of the nodes a quorum without any proxy.
+        let hasOwnQuorum = isRingQuorate && ring == heard.totem
+        let mayRunServices = answers && !hasYielded && (rules.isMajority(heard.totem) || hasOwnQuorum)
         guard !heard.legacy.isEmpty, !mayRunServices, !hasLostOneLink else { return .spared }
         // If only the path between the two hosts has failed, the other has quorum, and its Pacemaker fences this one.
         let isCounted = overheard.countsProxies(heard.legacy, records, helloPeriod: rules.helloPeriod, at: now)

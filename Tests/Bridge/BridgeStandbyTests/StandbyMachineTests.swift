@@ -161,6 +161,14 @@ private struct Pair {
         #expect(pair.second.state == .spared && pair.fences.isEmpty)
     }
 
+    @Test(arguments: [false, true]) func aHostInHalfOfTheClusterIsSparedIfThatHasQuorum(isQuorate: Bool) {
+        var pair = Pair()
+        pair.second.ring = [3, 4]
+        pair.second.isRingQuorate = isQuorate
+        pair.cut(legacy: [1, 2], totem: [3, 4], for: 60)
+        #expect(pair.fences.isEmpty == isQuorate)
+    }
+
     @Test func aBridgeThatTheKernelsStillCountIsNotFenced() {
         var pair = Pair()
         pair.second.ring = [3]

@@ -382,11 +382,13 @@ public struct BridgeProcess: LoopParticipant {
     }
 
     private mutating func review(at now: Instant) {
-        let surroundings = Surroundings(
-            ring: corosync?.answer(at: now)?.members,
+        let ring = corosync?.answer(at: now)
+        var surroundings = Surroundings(
+            ring: ring?.members,
             lastHeard: sightings.lastDatagrams.merging(sockets.lastKnetDatagrams, uniquingKeysWith: max),
             hasLink: PerSide(legacy: interfaces.legacy.hasLink, totem: interfaces.totem.hasLink)
         )
+        surroundings.isRingQuorate = ring?.isQuorate == true
         fencer.collect(for: &machine.fencing, at: now)
         if let attempt = machine.review(surroundings, at: now, into: &effects) { fencer.start(attempt) }
         fencer.save(machine.fencing.records)
