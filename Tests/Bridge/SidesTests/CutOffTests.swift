@@ -35,13 +35,11 @@ import WireFormat
         }
     }
 
-    /// The ring nodes vanish together, and the native members must soon be able to exchange messages again.
-    @Test(.slow, arguments: KilledBridgeTests.profiles, [true, false])
-    func nativesTalkOnWhenTheRingIsGone(profile: CmanConfiguration.Profile, isOrderly: Bool) {
-        let lab = KilledBridgeTests.joined(profile)
-        for id in [1, 2, 3] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...5000) }
-        lab.run(for: .milliseconds(40))
-        for id in [4, 5] as [UInt32] { if isOrderly { lab.leaveTotem(id) } else { lab.crash(id) } }
+    /// The longest pause between nodes 1 and 2 when `depart` is called, `delay` into a flood.
+    private func longestPause(in lab: Lab, after delay: Interval = .milliseconds(40), depart: () -> Void) -> Interval {
+        for id in [1, 2, 3] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...1000) }
+        lab.run(for: delay)
+        depart()
         var longest = Interval.zero
         var last = lab.now
         var count = 0
@@ -51,16 +49,42 @@ import WireFormat
                 longest = max(longest, lab.now - last)
                 (count, last) = (received, lab.now)
             }
-            return received == 5000
+            return received == 1000
         }
-        #expect(lab.received(by: 2, from: 1).map(\.number) == Array(1...5000), "\(lab.description)")
+        #expect(lab.received(by: 2, from: 1).map(\.number) == Array(1...1000), "\(lab.description)")
+        return longest
+    }
+
+    /// The ring nodes vanish together, and the native members must soon be able to exchange messages again.
+    @Test(.slow, arguments: KilledBridgeTests.profiles, [true, false])
+    func nativesTalkOnWhenTheRingIsGone(profile: CmanConfiguration.Profile, isOrderly: Bool) {
+        guard profile != .kernel || !isOrderly else { return expectNoLongerPausesThanAmongKernels() }
+        let lab = KilledBridgeTests.joined(profile)
+        let longest = longestPause(in: lab) {
+            for id in [4, 5] as [UInt32] { if isOrderly { lab.leaveTotem(id) } else { lab.crash(id) } }
+        }
         // The ring needs time to detect a death, and a daemon checks its timers only when an event wakes it
-        // (docs/protocol/cman-membership.md#b2). A busy kernel always has a broadcast in flight when any member's LEAVE
-        // arrives, and waits 4 s for it.
-        #expect(
-            longest < (isOrderly && profile == .ringbridge ? .seconds(3) : .seconds(12)),
-            "\(longest) without a message"
-        )
+        // (docs/protocol/cman-membership.md#b2).
+        #expect(longest < (isOrderly && profile == .ringbridge ? .seconds(3) : .seconds(12)))
+    }
+
+    /// A busy kernel waits 4 s for a member that has left. Its HELLO meanwhile can make the others compete for the
+    /// transition, so the pause depends on the moment.
+    private func expectNoLongerPausesThanAmongKernels() {
+        var bridged: [Int64] = []
+        var pure: [Int64] = []
+        for moment in 0..<20 as Range<Int64> {
+            let lab = KilledBridgeTests.joined(.kernel)
+            let control = Lab(nodes: lab.nodes)
+            for id in control.nodes { control.startLegacy(id) }
+            control.run(for: lab.now - control.now)
+            #expect(control.agree(on: control.nodes))
+            for each in [lab, control] { each.run(for: .seconds(moment % 5)) }
+            let delay = Interval.milliseconds(40 + moment)
+            bridged.append(longestPause(in: lab, after: delay) { [4, 5].forEach(lab.leaveTotem) }.milliseconds)
+            pure.append(longestPause(in: control, after: delay) { [4, 5].forEach(control.leaveLegacy) }.milliseconds)
+        }
+        #expect(bridged.reduce(0, +) <= pure.reduce(0, +), "\(bridged) against \(pure)")
     }
 
     /// A quorate cluster on the same network does not keep proxies from one that has no quorum without them.

@@ -135,7 +135,7 @@ import UpgradeModel
             .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted, .convertedData,
             .devicesKnown, .devicesReleased, .oneOwner, .fsck, .stopKnown, .lockTables,
             .quorumDisk, .quorumServer, .storageReleased, .disksHidden, .oldNodesPresent, .recorded, .prepared,
-            .testStart, .ringAddress,
+            .testStart, .ringAddress, .votesAsDue,
         ]
         #expect(
             Set(Check.all).subtracting(covered).subtracting(ofCman) == [
