@@ -191,6 +191,22 @@ import Testing
         #expect(StatusTests.advice(status, circumstances).nextStep.hasPrefix("stop cman on node2"))
     }
 
+    @Test(arguments: [false, true], [false, true])
+    func aStandbyIsFinishedWithTheActiveBridge(isHealthy: Bool, hasLegacyNode: Bool) {
+        var status = StatusTests.document(legacy: [], totem: [])
+        status.standby = StandbyStatus(role: .standby, host: "node2", peer: "node3", state: .noQuorum)
+        var circumstances = UpgradeCircumstances()
+        let nodes: [UInt32: NodeRecord] = hasLegacyNode ? [1: NodeRecord(side: .legacy, standing: .member)] : [:]
+        circumstances.briefing = Briefing(nodes: nodes, configVersion: 1, ringSequences: [:], isHealthy: isHealthy)
+        #expect(StatusTests.advice(status, circumstances).problems.isEmpty == (isHealthy && !hasLegacyNode))
+    }
+
+    @Test(arguments: [1, 2] as [UInt32]) func aNodeMustNotBringASecondMajority(votes: UInt32) {
+        var status = StatusTests.document(legacy: [1], totem: [3])
+        status.legacy.natives[0].votes = votes
+        #expect(StatusTests.advice(status).nextStep.contains("`quorum_votes: 0`") == (votes == 2))
+    }
+
     @Test func extraVotesAreNoProblemButMustNotLeaveWithTheirNode() {
         var status = StatusTests.document(legacy: [1], totem: [2, 3])
         status.legacy.natives[0].votes = 2

@@ -46,6 +46,7 @@ extension BridgeProcess {
         circumstances.isDriven = isDriven
         if let standby, let pair = machine.standby {
             circumstances.standby = standby.status(of: pair, at: now)
+            if pair.peer(at: now)?.state == .active { circumstances.briefing = pair.briefing }
             circumstances.hasJustTakenOver = hasTakenOver && circumstances.age <= UpgradeAdvice.hearingSeconds
             circumstances.hostProblems += standby.problems(of: pair, at: now)
         }

@@ -3,6 +3,8 @@ import BridgeStatusAPI
 import Reporting
 
 extension StandbyStatus {
+    var referral: String { "run `ringbridge status` on \(peer), where the bridge is active" }
+
     /// The next step for the pair. `config` is the path of bridge.yaml.
     func remedy(config: String) -> String {
         let confirm = "`\(Shell.line(["ringbridge", "bridge", "--config", config, "--confirm-fenced", peer]))`"
@@ -10,7 +12,7 @@ extension StandbyStatus {
         // This host may be the one that is cut off.
         let ifOff = awaitsConfirmation ? "; only if you find that \(peer) is already off, run \(confirm)" : ""
         return switch state {
-        case .ready: "run `ringbridge status` on \(peer), where the bridge is active"
+        case .ready: referral
         case .active, .starting: "wait a few seconds"
         case .waiting, .fencing: "wait until the standby has taken over"
         case .noContact, .stopped:

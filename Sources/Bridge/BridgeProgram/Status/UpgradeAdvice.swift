@@ -1,3 +1,4 @@
+import BridgeStandby
 import BridgeStatusAPI
 import Bridging
 import EngineKit
@@ -36,8 +37,8 @@ struct UpgradeAdvice {
         self.status = status
         self.circumstances = circumstances
         if let pair = status.standby, status.isOfStandby {
-            problems = circumstances.hostProblems + (pair.isReady ? [] : [pair.summary])
-            nextStep = pair.remedy(config: circumstances.config)
+            problems = circumstances.hostProblems + (pair.isReady || isFinished ? [] : [pair.summary])
+            nextStep = isFinished ? pair.referral : pair.remedy(config: circumstances.config)
             return
         }
         problems = detectedProblems()
@@ -56,7 +57,12 @@ struct UpgradeAdvice {
     private var totem: Set<UInt32> { Set(status.totem.natives.map(\.id)) }
 
     /// Whether one node has left the legacy side cleanly, and the bridge saw all others on the ring until then.
+    /// A standby relies on the active bridge, which is healthy without a legacy node only then.
     var isFinished: Bool {
+        if status.isOfStandby {
+            guard let briefing = circumstances.briefing, briefing.isHealthy else { return false }
+            return !briefing.nodes.values.contains { $0.side == .legacy && $0.standing == .member }
+        }
         guard legacy.isEmpty, totem.isEmpty, !status.isStopping, circumstances.faults.isEmpty else { return false }
         let departures = status.nodes.map { circumstances.departures[$0.id] }
         let rest = departures.filter { $0 != MembershipHistory.LastDeparture(side: .totem, departure: .unobserved) }
@@ -68,6 +74,16 @@ struct UpgradeAdvice {
     func isKnownToBeDown(_ node: StatusDocument.Node) -> Bool {
         [.left, .removed].contains(circumstances.departures[node.id]?.departure)
             || status.fencing?.nodes.contains { $0.id == node.id && $0.isFenced } == true
+    }
+
+    /// Beside a legacy node with extra votes, the return of `node` can give each side a quorum of its own.
+    private func renunciation(by node: StatusDocument.Node) -> String {
+        let quorum = status.nodes.map(\.votes).reduce(0, +) / 2 + 1
+        let ring = status.nodes.filter { totem.contains($0.id) }.map(status.votes).reduce(node.votes, +)
+        guard ring >= quorum, let heavy = status.nodes.first(where: { status.votes(of: $0) > $0.votes }),
+            legacy.contains(heavy.id)
+        else { return "" }
+        return "set `quorum_votes: 0` for it in its own corosync.conf, because \(heavy.name) has extra votes; then "
     }
 
     // MARK: Problems
@@ -355,7 +371,8 @@ struct UpgradeAdvice {
             problem: "\(state): \(cause)",
             remedy:
                 """
-                \(lead) give its host the address \(circumstances.totemAddresses(of: node)) and start \
+                \(lead) \(renunciation(by: node))give its host the address \
+                \(circumstances.totemAddresses(of: node)) and start \
                 \(circumstances.totemDaemon) there, or start cman again with \(node.legacyAddress); if either is already running, \
                 check its log and firewall (UDP \(circumstances.totemPort), \(circumstances.legacyPort))
                 """

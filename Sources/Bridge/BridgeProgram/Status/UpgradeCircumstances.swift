@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import BridgeStandby
 import BridgeStatusAPI
 import Bridging
 import ClusterServices
@@ -40,6 +41,8 @@ struct UpgradeCircumstances: Sendable {
     /// The node on which the bridge runs.
     var hostNode: UInt32?
     var standby: StandbyStatus?
+    /// The latest briefing, if the bridge of the other host is active.
+    var briefing: Briefing?
     /// The `config_version` with which the proxies join cman.
     var configVersion: UInt32?
     /// Whether `ringbridge upgrade` has started the bridge.
