@@ -65,6 +65,7 @@ package struct ClusterConversion: Sendable {
             for node in cib.legacyNodes { cib.add(.banAll(node: node.name), named: node.exclusion.banID) }
         }
         let sources = ConvertibleServices.all(of: conf, in: elements, log: log)
+        try OutputSize.check(sources, log: log)
         let names = cib.nodes.map(\.name)
         var storage = StorageTranslation(of: conf.name, services: sources, request: request, nodes: names, log: log)
         let corosyncConf = ring.corosyncConf(of: storage.clusterName, nodes: cib.nodes, isBridged: isBridged)
@@ -92,6 +93,7 @@ package struct ClusterConversion: Sendable {
         disk?.addHeuristics(to: &cib, hasDevice: request.quorumDevice != nil)
         SafeguardTranslation.add(to: &cib, hasQuorumDevice: request.quorumDevice != nil, log: log)
         try log.throwRefusals()
+        try OutputSize.check(cib, log: log)
         try ring.validate(corosyncConf)
 
         root.reportUnread(to: log)
@@ -115,6 +117,7 @@ package struct ClusterConversion: Sendable {
         if cib.isBridged {
             files[.bridge] = BridgeFileWriter.text(of: conf, at: absolutePath ?? file, bridge: bridge)
         }
+        try OutputSize.check(bytes: files.values.reduce(0) { $0 + $1.utf8.count }, log: log)
         self.files = files
     }
 

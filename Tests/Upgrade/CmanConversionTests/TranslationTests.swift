@@ -23,6 +23,33 @@ import WireFormat
         #expect(cib.values(of: "configfile") == ["/f/www/conf/httpd.conf"])
     }
 
+    @Test func blanksThatTheOldAgentsDroppedChangeNothing() throws {
+        let resources = """
+            <lvm name='v' vg_name='~v~' lv_name='l~'/><ip address='~192.0.2.1/24~'/>
+            <fs name='f' device='~LABEL=f~' mountpoint='/f g~' fstype='ext3~' options='~' fsid='7~'>
+            <nfsexport name='e'><nfsclient name='c' target='*' options='rw~'/></nfsexport></fs>
+            <clusterfs name='g' device='/dev/sdc~' mountpoint='/g~' fstype='gfs2~'/>
+            <netfs name='n' host='~h' export='/e~' mountpoint='/n~'/><script name='s' file='/etc/init.d/s'/>
+            """
+        let plain = try Sample.service(resources.replacing("~", with: "")).converted()
+        let padded = try Sample.service(resources.replacing("~", with: " ")).converted()
+        #expect(plain.files[.cib] == padded.files[.cib])
+        #expect(try CIBElements(padded).values(of: "directory").contains("/f g"))
+    }
+
+    @Test(arguments: [("", "sync,soft,noac"), ("fstype='cifs'", "guest"), ("options='hard'", "hard")])
+    func aShareKeepsItsDefaultOptions(attribute: String, options: String) throws {
+        let sample = Sample.service("<netfs name='n' host='h' export='/e' mountpoint='/n' \(attribute)/>")
+        #expect(try CIBElements(sample.converted()).values(of: "options") == [options])
+    }
+
+    @Test func referencesCannotMultiplyTheOutput() {
+        let script = "<script name='s' file='/\(String(repeating: "a", count: 3900))'/>"
+        let references = String(repeating: "<script ref='s'/>", count: 450)
+        let services = (0..<10).map { "<service name='s\($0)'>\(references)</service>" }.joined()
+        #expect(Sample(manager: "<resources>\(script)</resources>\(services)").refusal().contains("more than 32 MiB"))
+    }
+
     @Test func aStopFencesAndTimesOutOnlyWhereItDidBefore() throws {
         let resources = """
             <lvm name='v' vg_name='v' self_fence='1' __enforce_timeouts='1'><action name='stop' timeout='1m30'/></lvm>

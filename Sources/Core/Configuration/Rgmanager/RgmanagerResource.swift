@@ -26,7 +26,7 @@ package struct RgmanagerResource: Sendable, Hashable {
     package var type: ResourceType? { ResourceType(element: use.name) }
 
     /// The value of its primary attribute.
-    package var name: String? { definition.value(of: type?.primaryAttribute ?? "name") }
+    package var name: String? { type == .ip ? self["address"] : definition.value(of: "name") }
 
     /// The address of an `<ip>`, without its prefix length.
     package var address: String? { type == .ip ? name.map { String($0.prefix { $0 != "/" }) } : nil }
@@ -36,7 +36,22 @@ package struct RgmanagerResource: Sendable, Hashable {
 
     /// The value that the agent gets (reslist.c:745,910@rg3), unless it is inherited or the agent's own default.
     package subscript(attribute: String) -> String? {
-        definition.value(of: attribute) ?? defaults?.value(of: attribute)
+        guard let value = definition.value(of: attribute) ?? defaults?.value(of: attribute) else { return nil }
+        guard value.utf8.first?.isXMLSpace == true || value.utf8.last?.isXMLSpace == true else { return value }
+        // The old agents expand these without quotes, so the shell drops the blanks around them.
+        let unquoted: [String] =
+            switch type {
+            case .fs, .clusterfs: ["device", "mountpoint", "fstype", "options", "fsid"]
+            case .netfs: ["host", "export", "mountpoint", "options"]
+            case .lvm: ["vg_name", "lv_name"]
+            case .nfsexport, .nfsclient: ["options", "fsid"]
+            case .ip: ["address"]
+            default: []
+            }
+        guard unquoted.contains(attribute) else { return value }
+        var word = value.drop { $0.isASCII && $0.isWhitespace }
+        while let last = word.last, last.isASCII, last.isWhitespace { word.removeLast() }
+        return word.isEmpty ? nil : String(word)
     }
 
     /// This resource and its descendants in start order, as far as rgmanager may run them.

@@ -4,7 +4,8 @@ import Reporting
 /// An element of cluster.conf. It records what the conversion has read, so that the rest can be reported.
 final class ConfElement {
     let source: SourceElement
-    private let attributes: [String: String]
+    private var attributes: [String: String]
+    private var hasAgentValues = false
     private var readAttributes: Set<String> = []
     var children: [ConfElement] = []
     /// The `<action>` children, by their name.
@@ -25,6 +26,13 @@ final class ConfElement {
 
     var name: String { source.name }
     var line: Int { source.line }
+
+    /// Replaces the values of a definition with what they mean to its agent.
+    func adoptValues(of resource: RgmanagerResource) {
+        guard !hasAgentValues else { return }
+        hasAgentValues = true
+        for key in Array(attributes.keys) { attributes[key] = resource[key] }
+    }
 
     /// The value of an attribute, which the caller must convert or report.
     func take(_ attribute: String) -> String? {

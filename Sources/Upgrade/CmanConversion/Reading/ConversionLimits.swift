@@ -1,5 +1,7 @@
-/// The largest input that is converted. References repeat their targets, so these also bound the output.
+/// The largest input that is converted.
 enum ConversionLimits {
+    /// All written files together.
+    static let outputBytes = 32 << 20
     static let nodes = 64
     static let elements = 20_000
     static let depth = 64

@@ -23,6 +23,7 @@ struct ResourceTree {
     /// Nil if the resource is refused.
     init?(_ resource: RgmanagerResource, in elements: ConfElements, log: ConversionLog) {
         use = elements[resource.use]
+        elements[resource.definition].adoptValues(of: resource)
         definition = elements[resource.definition]
         children = resource.children.compactMap { ResourceTree($0, in: elements, log: log) }
         if let fault = resource.fault {

@@ -19,6 +19,8 @@ struct AgentTranslation {
     ]
     /// mount's notations that Filesystem writes as options.
     private static let deviceOptions = ["LABEL=": "-L ", "UUID=": "-U "]
+    /// By type, what netfs.sh mounts with if it is given no options. Filesystem has no such defaults.
+    private static let networkOptions = ["nfs": "sync,soft,noac", "nfs4": "sync,soft,noac", "cifs": "guest"]
 
     let element: ConfElement
     let log: ConversionLog
@@ -60,7 +62,9 @@ struct AgentTranslation {
         let type = element.take("fstype") ?? "nfs"
         let host = required("host")
         let export = required("export")
-        return mount(type == "cifs" ? "//\(host)/\(export.drop { $0 == "/" })" : "\(host):\(export)", type: type)
+        var result = mount(type == "cifs" ? "//\(host)/\(export.drop { $0 == "/" })" : "\(host):\(export)", type: type)
+        if result.parameters["options"] == nil { result.parameters["options"] = Self.networkOptions[type] }
+        return result
     }
 
     /// `isClustered` means that clvmd has managed the group.
