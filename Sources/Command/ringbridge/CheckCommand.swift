@@ -80,6 +80,7 @@ struct CheckCommand: ParsableCommand {
         let cib = try pacemaker.read()
         var plan = try PreflightInput(old: old, new: new, pacemaker: cib, first: first)
         plan.pacemakerTarget = try target.read(for: cib)
+        plan.release = target.release
         var report = plan.check()
         // If the relay rejects the files, the checks have already reported why.
         guard let settings = plan.relay else { return report }

@@ -71,7 +71,7 @@ struct ConvertCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "For a cluster.conf: ID-VERSION_ID of the new /etc/os-release, such as rhel-9.",
+            "Check the CIB against this ID-VERSION_ID of the new /etc/os-release, such as rhel-9.",
             valueName: "release"
         )
     )
@@ -127,43 +127,57 @@ struct ConvertCommand: ParsableCommand {
         let obstacles = findings.filter { $0.severity == .critical }
         // The cluster's own CIB can still be corrected, and corosync.conf does not depend on it.
         guard obstacles.isEmpty || conversion.files[.cib] == nil else {
-            for obstacle in obstacles { StandardError.report("ringbridge: \(obstacle.sentence)") }
+            for obstacle in obstacles {
+                StandardError.report("ringbridge: \(obstacle.sentence)")
+                for detail in obstacle.details { StandardError.write("  \(detail.visible)\n") }
+            }
             throw ExitCode(2)
         }
         try conversion.write(to: output, replaces: force, madeFrom: old)
         let names = conversion.files.keys.map(\.rawValue).sorted()
+        let target = Self.text(of: findings)
+        StandardError.write("\(conversion.report)\(target)Wrote \(Phrase.list(names)) to \(output.visible)\n")
+        try Self.requireFitness(findings)
+    }
+
+    private static func text(of findings: [Finding]) -> String {
         let lines = findings.sorted { $0.severity < $1.severity }.flatMap {
             [$0.sentence] + $0.details.map { "  \($0)" }
         }
-        let target = "The new systems:\n" + lines.map { "  \($0.visible)\n" }.joined()
-        StandardError.write("\(conversion.report)\(target)Wrote \(Phrase.list(names)) to \(output.visible)\n")
-        guard obstacles.isEmpty else {
-            StandardError.report("ringbridge: the CIB does not work on the new systems as it is")
-            throw ExitCode(1)
+        return lines.isEmpty ? "" : "The new systems:\n" + lines.map { "  \($0.visible)\n" }.joined()
+    }
+
+    private static func requireFitness(_ findings: [Finding]) throws {
+        guard findings.contains(where: { $0.severity == .critical }) else { return }
+        StandardError.report("ringbridge: the CIB does not work on the new systems as it is")
+        throw ExitCode(1)
+    }
+
+    private func check(_ cib: PacemakerCIB?, route: TargetChecks.Route) -> [Finding] {
+        guard route != .rolling || release != nil else {
+            return cib == nil ? [] : [.note(nil, "not checked: their agents", remedy: "pass --release")]
         }
+        guard let cib else { return [TargetChecks.missingCIB] }
+        return TargetChecks(cib, route: route).findings(for: release)
     }
 
     private func checkTarget(of conversion: ClusterConversion) throws -> [Finding] {
-        guard let text = conversion.files[.cib] else {
-            let remedy = "pass the output of `cibadmin --query` with --cib"
-            guard let cib = try pacemaker.read() else { return [.warn(nil, "not checked: the CIB", remedy: remedy)] }
-            return CmanTargetChecks(cib, isConverted: false).findings(for: release)
-        }
+        guard let text = conversion.files[.cib] else { return check(try pacemaker.read(), route: .downtime) }
         guard pacemaker.cib == nil else {
             throw ValidationError("--cib applies only to a corosync.conf, and to a cluster.conf with fence_pcmk")
         }
-        guard let release else { return [.note(nil, "not checked", remedy: "name them with --release")] }
+        guard release != nil else { return [.note(nil, "not checked", remedy: "name them with --release")] }
         let cib = try PacemakerCIB(text: text, file: ClusterConversion.File.cib.rawValue)
-        return CmanTargetChecks(cib, isConverted: true).findings(for: release)
+        return check(cib, route: .converted)
     }
 
     private func convertCorosyncConf(_ text: String) throws {
         guard bridge.isEmpty else {
             throw ValidationError("--new-address, --old-address and --first apply only to a cluster.conf")
         }
-        guard self.conversion.isEmpty, site.isEmpty, release == nil else {
+        guard self.conversion.isEmpty, site.isEmpty else {
             throw ValidationError(
-                "--release, --wrap, --fencing, --fstab, --shared-vg, --dual-primary, --cluster-name and --qdevice "
+                "--wrap, --fencing, --fstab, --shared-vg, --dual-primary, --cluster-name and --qdevice "
                     + "apply only to a cluster.conf"
             )
         }
@@ -174,9 +188,20 @@ struct ConvertCommand: ParsableCommand {
             oldCopy: oldCopy,
             output: output
         )
-        let conversion = try files.convert(text, to: udpu ? .udpu : .knet, cib: try pacemaker.read(), replaces: force)
+        let cib = try pacemaker.read()
+        let conversion: CorosyncConversion
+        do throws(ConfigurationError) {
+            conversion = try files.convert(text, to: udpu ? .udpu : .knet, cib: cib, replaces: force)
+        } catch {
+            // The answer about the CIB does not depend on the new file.
+            let route: TargetChecks.Route = Corosync1.isCause(of: error) ? .newCluster : .rolling
+            if route == .newCluster || release != nil { StandardError.write(Self.text(of: check(cib, route: route))) }
+            throw error
+        }
         if output == nil { try Self.print(conversion.text) }
-        StandardError.write(conversion.report)
+        let findings = check(cib, route: .rolling)
+        StandardError.write(conversion.report + Self.text(of: findings))
+        try Self.requireFitness(findings)
     }
 
     func validate() throws {

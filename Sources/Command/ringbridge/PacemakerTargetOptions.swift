@@ -1,5 +1,6 @@
 import ArgumentParser
 import PacemakerPreflight
+import Reporting
 
 /// The options of `check` that describe the Pacemaker of old and upgraded nodes.
 struct PacemakerTargetOptions: ParsableArguments {
@@ -11,6 +12,9 @@ struct PacemakerTargetOptions: ParsableArguments {
         )
     )
     var version: String?
+
+    @Option(help: ArgumentHelp("ID-VERSION_ID of the new /etc/os-release, such as rhel-9.", valueName: "release"))
+    var release: String?
 
     @Option(
         help: ArgumentHelp(
@@ -33,9 +37,12 @@ struct PacemakerTargetOptions: ParsableArguments {
     var oldRoot: String?
 
     /// The values of all these options.
-    var given: [String?] { [version, newRoot, oldRoot] }
+    var given: [String?] { [version, release, newRoot, oldRoot] }
 
     func validate() throws {
+        if let release, let error = ReleaseName.error(in: release) {
+            throw ValidationError("--release \(release): \(error)".visible)
+        }
         if let version, PacemakerVersion(version) == nil {
             throw ValidationError("--pacemaker needs a version such as 3, 2.1 or 3.0.1.")
         }
@@ -47,18 +54,22 @@ struct PacemakerTargetOptions: ParsableArguments {
             if given.contains(where: { $0 != nil }) {
                 throw ValidationError(
                     """
-                    --pacemaker, --new-root and --old-root need a CIB, and none can be read on this host. \
+                    --release, --pacemaker, --new-root and --old-root need a CIB, and none can be read on this host. \
                     Pass one with --cib.
                     """
                 )
             }
             return PacemakerTarget()
         }
-        return try PacemakerTarget(
-            version: version.flatMap { PacemakerVersion($0) },
+        let system = release.flatMap(SystemRelease.init(named:))
+        let announced: String? = version ?? (newRoot == nil ? system?.pacemaker : nil)
+        var target = try PacemakerTarget(
+            version: announced.flatMap { PacemakerVersion($0) },
             oldRoot: oldRoot,
             newRoot: newRoot,
             for: cib
         )
+        target.release = system
+        return target
     }
 }

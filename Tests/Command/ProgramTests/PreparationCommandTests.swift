@@ -215,6 +215,26 @@ import Testing
         #expect(result.output.split(separator: " ").joined(separator: " ").contains(line), "\(result)")
     }
 
+    @Test(arguments: [("corosync", false), ("classic openais (with plugin)", true)])
+    func theFilesAloneShowWhatAReleaseLacks(stack: String, needsDowntime: Bool) throws {
+        try folder.write(
+            "docker.xml",
+            """
+            <cib validate-with='pacemaker-2.10'><configuration><crm_config><cluster_property_set id='o'>
+            <nvpair id='i' name='cluster-infrastructure' value='\(stack)'/></cluster_property_set></crm_config>
+            <nodes><node id='1' uname='n1'/></nodes><resources>
+            <primitive id='d' class='ocf' provider='heartbeat' type='docker'/></resources></configuration></cib>
+            """
+        )
+        _ = try run(["convert", "old.conf", "--cib", "cib.xml", "--output", "new.conf"])
+        for command in ["convert old.conf", "check --old old.conf --new new.conf"] {
+            let result = try run("\(command) --cib docker.xml --release rhel-9".components(separatedBy: " "))
+            let text = result.output + result.errors
+            #expect(result.status != 0 && text.contains("use podman"), "\(text)")
+            #expect(text.contains("runs corosync 1") == needsDowntime)
+        }
+    }
+
     @Test(arguments: [
         ("convert sos.tar.xz", "unpack it"), ("decode sos.tar.xz", "`ringbridge analyze`"),
         ("check --old cluster.conf", "`ringbridge convert cluster.conf"),

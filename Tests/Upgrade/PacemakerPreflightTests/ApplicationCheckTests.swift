@@ -66,7 +66,7 @@ import Testing
         let findings = try Cluster(
             resources: primitive("vg", "ocf:heartbeat:LVM") + primitive("c", "ocf:heartbeat:clvm")
         ).findings(target)
-        #expect(findings.worst("agents") == (isRefused ? .critical : nil))
+        #expect(findings.problems.contains("agents") == isRefused)
         #expect(findings.text("agents").contains("vg (ocf:heartbeat:LVM): use LVM-activate") == isRefused)
     }
 
@@ -74,7 +74,9 @@ import Testing
         var cluster = Cluster(devices: primitive("sbd", "stonith:external/sbd"))
         cluster.version = "2.1.7+20231219.0f7f88312-150600.6.3.1"
         var target = PacemakerTarget()
-        for (release, severity) in [("sles_sap-15.6", nil), ("sles-16.0", Finding.Severity.critical)] {
+        for (release, severity) in [
+            ("sles_sap-15.6", Finding.Severity.notice), ("sles-16.0", Finding.Severity.critical),
+        ] {
             target.release = SystemRelease(named: release)
             #expect(try cluster.findings(target).worst("agents") == severity)
         }

@@ -178,7 +178,8 @@ import Testing
         cluster.version = "2.1.7+20231219.0f7f88312-150600.6.3.1"
         let text = try cluster.findings().text("agents")
         #expect(
-            text.contains("sbd, ip, app, hana and fs") && text.contains("use fence_sbd")
+            text.contains("lsb:app, ocf:heartbeat:IPaddr, ocf:suse:SAPHana, ocfs2 and")
+                && text.contains("use fence_sbd")
                 && text.contains("crm cluster health sles16")
         )
     }

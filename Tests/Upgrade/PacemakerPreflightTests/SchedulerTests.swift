@@ -19,7 +19,7 @@ import Testing
             if command.contains("--version") { return .init(status: 0, output: "Pacemaker \(version)\nWritten by") }
             if command[0] == "crm_simulate" { return simulate(command, input) }
             let agents = [
-                "stonith": "fence_ipmilan\n", "ocf:heartbeat": "Dummy\nIPaddr2\n", "systemd": "nginx\ngetty@\n",
+                "stonith": "fence_ipmilan\n", "ocf:heartbeat": "Dummy\nIPaddr2\npodman\n", "systemd": "nginx\ngetty@\n",
             ][command[2]]
             return agents.map { .init(status: 0, output: $0) }
                 ?? .init(status: 1, errors: "No agents found for standard")

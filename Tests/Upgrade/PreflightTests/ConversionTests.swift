@@ -175,6 +175,16 @@ import TotemWire
         #expect(try converted(text)["system.qb_ipc_type"]?.value == "shm")
     }
 
+    @Test(arguments: [
+        ("", true), ("quorum {\nprovider: quorum_cman\n}\n", true),
+        ("quorum {\nprovider: corosync_votequorum\n}\n", false),
+    ])
+    func aPlugInWithoutVotequorumMeansCorosync1(quorum: String, isOld: Bool) throws {
+        let text = "totem {\nversion: 2\n}\nservice {\nname: pacemaker\n}\n\(quorum)"
+        let error = #expect(throws: ConfigurationError.self) { try CorosyncConversion(text, file: "old.conf") }
+        #expect(error?.problem.contains("corosync 1") == isOld)
+    }
+
     /// Files with the irregularities that editors leave.
     @Test func takesWhatCorosyncTakes() throws {
         let text = OldConfiguration.text(totem: "transport:udpu\n\n\ttoken :  3000  \n}\ntotem: {\n\ttoken: 4000")

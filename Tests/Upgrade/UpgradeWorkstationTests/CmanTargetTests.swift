@@ -30,7 +30,7 @@ import UpgradeDriver
 
     private func findings(_ resources: String, for release: String?, agent: String = "apc") throws -> [Finding] {
         let text = try convert(resources, for: release, agent: agent).files[.cib] ?? ""
-        return CmanTargetChecks(try PacemakerCIB(text: text, file: "cib.xml"), isConverted: true).findings(for: release)
+        return TargetChecks(try PacemakerCIB(text: text, file: "cib.xml"), route: .converted).findings(for: release)
     }
 
     @Test(
@@ -38,7 +38,7 @@ import UpgradeDriver
             (gfs2, "rhel-10", .critical, "Resilient Storage"), (gfs2, "rhel-9", .passed, "RHEL 9"),
             (xfs, "rocky-10.1", .critical, "version 4"), (xfs, "rhel-7", .critical, "corosync 2"),
             ("<drbd name='d' resource='r'/>", "debian-11", .critical, "needs 2.1"),
-            (script, "sles-16", .passed, "SLES 16"), (script, "rhel-9", .warning, "initscripts"),
+            (script, "sles-16", .notice, "SLES 16"), (script, "rhel-9", .warning, "initscripts"),
             (xfs + script, "rhel-8", .warning, "SELinux"), (xfs + script, "debian-13", .passed, "Debian 13"),
             ("<lvm name='v' vg_name='v'/>", "rhel-9", .warning, "vgimportdevices"),
             (gfs2, nil, .warning, "would not work on RHEL 10;"), ("", "fedora-44", .notice, "not in the table"),
@@ -46,7 +46,8 @@ import UpgradeDriver
     )
     func theReleaseIsLookedUp(resources: String, release: String?, severity: Finding.Severity, text: String) throws {
         let worst = try #require(try findings(resources, for: release).min { $0.severity < $1.severity })
-        #expect(worst.severity == severity && worst.sentence.contains(text), "\(worst.sentence)")
+        let lines: [String] = [worst.sentence] + worst.details
+        #expect(worst.severity == severity && lines.joined().contains(text), "\(lines)")
     }
 
     @Test func aDroppedFenceAgentNamesTheOption() throws {
@@ -59,7 +60,7 @@ import UpgradeDriver
             <cib validate-with='pacemaker-1.1'><configuration><nodes><node id='n1' uname='n1'/></nodes><resources>
             <primitive id='vg' class='ocf' provider='heartbeat' type='LVM'/></resources></configuration></cib>
             """
-        let checks = CmanTargetChecks(try PacemakerCIB(text: text, file: "cib.xml"), isConverted: false)
+        let checks = TargetChecks(try PacemakerCIB(text: text, file: "cib.xml"), route: .downtime)
         #expect(checks.findings(for: "rhel-9").filter { $0.severity == .critical }.map(\.subject) == ["cib", "agents"])
     }
 

@@ -10,10 +10,16 @@ extension PacemakerCIB {
     private static let selection = {
         let cloneOptions = CloneOption.allCases.map(\.rawValue)
         var selection = CIBSelection(names: ApplicationKind.parameterNames.union(cloneOptions + [nfsStateParameter]))
+        selection.names.insert(infrastructureProperty)
         selection.isStateAttribute = { ReplicatedService.isStateAttribute($0) }
         selection.agentsWithHistory = [SAPEnqueue.agentType]
         return selection
     }()
+
+    private static let infrastructureProperty = "cluster-infrastructure"
+
+    /// The cluster layer on which Pacemaker last ran.
+    package var infrastructure: String? { properties[named: Self.infrastructureProperty].value }
 
     /// Parses cib.xml or the output of `cibadmin --query`. `file` is for messages.
     public init(text: String, file: String) throws(ConfigurationError) {

@@ -7,9 +7,16 @@ extension PacemakerUpgrade {
     private static let providerLimit = 32
 
     var agents: [Finding] {
-        // The agent of a bundle's primitive is in the container.
-        let primitives = cib.resources.filter { $0.kind == .primitive && !$0.isInBundle && mayRunOnExaminedNode($0) }
-        guard let tools = target.new else { return droppedAgents(among: primitives) }
+        let primitives = cib.resourcesWithHostAgents.filter(mayRunOnExaminedNode)
+        // The agents that this host happens to have say nothing about a release.
+        guard let tools = target.new, target.release == nil || tools.root != nil else {
+            return agentsOfRelease(among: primitives)
+        }
+        let listed: [Finding] = target.release?.findings(forAgentsOf: primitives) ?? []
+        return listed + installedAgents(among: primitives, tools)
+    }
+
+    private func installedAgents(among primitives: [Resource], _ tools: PacemakerTools) -> [Finding] {
         let groups = Dictionary(grouping: primitives) { String($0.agent.dropLast($0.type.count + 1)) }.sorted {
             $0.key < $1.key
         }

@@ -21,11 +21,12 @@ extension PacemakerUpgrade {
         guard !nodes.isEmpty else {
             let found =
                 cib.nodes.isEmpty
-                ? "no cluster nodes" : "the nodes \(Phrase.shortList(cib.nodes.map { "\($0.name) (id \($0.id))" }))"
+                ? "no cluster nodes with numeric ids"
+                : "the nodes \(Phrase.shortList(cib.nodes.map { "\($0.name) (id \($0.id))" }))"
             return [
                 .fail(
                     cib.place,
-                    "the CIB has \(found), and none from corosync.conf, so nothing else in it was checked",
+                    "the CIB has \(found), and none from corosync.conf, so most of it was not checked",
                     remedy: "pass the CIB of this cluster with --cib"
                 )
             ]

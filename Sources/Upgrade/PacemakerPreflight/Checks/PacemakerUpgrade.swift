@@ -66,7 +66,10 @@ public struct PacemakerUpgrade {
     /// The findings of each section that could be run.
     package func sections() -> [Subject: [Finding]] {
         // The other checks would be about the wrong cluster.
-        guard !nodes.isEmpty else { return [.cib: source, .names: names] }
+        guard !nodes.isEmpty else {
+            let agents = target.release?.findings(forAgentsOf: cib.resourcesWithHostAgents) ?? []
+            return [.cib: source, .names: names, .agents: agents]
+        }
         let comparison = SchedulerComparison(cib: cib, nodes: nodes.map(\.name), target: target).run()
         let fencing = Fencing(self)
         let isPair = members.count == 2

@@ -2,28 +2,19 @@ import Reporting
 
 /// Checks the cluster against the table of releases.
 extension PacemakerUpgrade {
-    /// The resources that the target release cannot run. A SUSE cluster with an unknown target may be on its way to
-    /// SLES 16.
-    func droppedAgents(among primitives: [Resource]) -> [Finding] {
+    /// A SUSE cluster with an unknown target may be on its way to SLES 16.
+    func agentsOfRelease(among primitives: [Resource]) -> [Finding] {
+        if let release = target.release { return release.findings(forAgentsOf: primitives) }
         // SUSE's builds have a version like 2.1.7+20231219.0f7f88312.
         let isSUSE = cib.version?.drop { $0.isNumber || $0 == "." }.hasPrefix("+20") == true
         let mayGetPacemaker3 = (target.version?.major ?? 3) >= 3
-        let mayGetSLES16 = isSUSE && cib.runningVersion?.major == 2 && mayGetPacemaker3
-        guard let release = target.release ?? (mayGetSLES16 ? .sles16 : nil) else { return [] }
-        let affected = primitives.compactMap { resource in release.remedy(for: resource).map { (resource, $0) } }
-        let furtherCheck = release == .sles16 ? "run `crm cluster health sles16` for further ones" : nil
-        guard let (first, _) = affected.first else {
-            return furtherCheck.map { [.note(nil, "SLES 16 lacks some agents of SLES 15", remedy: $0)] } ?? []
+        guard isSUSE, cib.runningVersion?.major == 2, mayGetPacemaker3 else { return [] }
+        let findings = SystemRelease.sles16.findings(forAgentsOf: primitives)
+        guard var lacking = findings.first(where: { $0.severity == .critical }) else {
+            return [.note(nil, "SLES 16 lacks some agents of SLES 15", remedy: "run `crm cluster health sles16`")]
         }
-        return [
-            Finding(
-                target.release == nil ? .warning : .critical,
-                at: first.place,
-                "\(release.name) does not support \(Phrase.shortList(affected.map(\.0.id)))",
-                remedy: "replace them before an upgrade to it" + (furtherCheck.map { ", and \($0)" } ?? ""),
-                details: affected.map { "\($0.place): \($0.label): \($1)" }
-            )
-        ]
+        lacking.severity = .warning
+        return [lacking]
     }
 }
 
@@ -38,13 +29,6 @@ extension SystemRelease {
             if let package = movedAgents[resource.agent] { users[package, default: []].append(resource.id) }
         }
         return users
-    }
-
-    func remedy(for resource: Resource) -> String? {
-        var features: [Feature] = [.agent(resource.agent), .standard(resource.standard)]
-        if let type = resource.fileSystem { features.append(.fileSystem(type)) }
-        if resource.agent.hasPrefix("stonith:external/") { features.append(.clusterGlue) }
-        return features.lazy.compactMap { dropped[$0] }.first
     }
 
     /// The effect of an upgrade from release `old` to `new` on PostgreSQL's physical replicas.

@@ -23,7 +23,7 @@ package struct SystemRelease: Sendable, Equatable {
         case agent(String)
         case standard(Substring)
         case fileSystem(String)
-        /// Its fence agents are `stonith:external/*`.
+        /// Its fence agents are `stonith:external/*`, and plug-ins such as `stonith:ssh`.
         case clusterGlue
         /// The only format of XFS that the kernels of cman's time can mount.
         case oldXFS
@@ -47,6 +47,10 @@ package struct SystemRelease: Sendable, Equatable {
     let glibc: [Int]
     /// The default major version; nil where there is none.
     let postgreSQL: String?
+    /// The agents that it ships; nil if no complete list could be confirmed.
+    let agents: AgentList?
+    /// Without such a list, the agents that it is known to lack.
+    let droppedAgents: Set<String>
     /// The features that the release lacks, each with its remedy.
     let dropped: [Feature: String]
     /// By agent, the package that has it now, and that an upgrade does not install.
@@ -61,6 +65,8 @@ package struct SystemRelease: Sendable, Equatable {
         pacemaker: String,
         glibc: [Int],
         postgreSQL: String? = nil,
+        agents: AgentList? = nil,
+        droppedAgents: Set<String> = [],
         dropped: [Feature: String] = [:],
         movedAgents: [String: String] = [:],
         traits: Set<Trait> = []
@@ -72,6 +78,8 @@ package struct SystemRelease: Sendable, Equatable {
         self.pacemaker = pacemaker
         self.glibc = glibc
         self.postgreSQL = postgreSQL
+        self.agents = agents
+        self.droppedAgents = droppedAgents
         self.dropped = dropped
         self.movedAgents = movedAgents
         self.traits = traits

@@ -49,7 +49,8 @@ struct SchedulerComparison {
         }
         return .note(
             nil,
-            "not checked: what a newer Pacemaker would stop or move, and which agents it lacks"
+            "not checked: what a newer Pacemaker would stop or move"
+                + (target.release == nil ? ", and which agents it lacks" : "")
                 + (target.hostFailure.map { " (on this host, \($0))" } ?? ""),
             remedy:
                 """

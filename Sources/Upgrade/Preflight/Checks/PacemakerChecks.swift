@@ -22,7 +22,11 @@ extension PreflightInput {
             upgrade.isTwoNode = old.quorumOptions.twoNode
             return upgrade
         }
-        return (upgrade?.findings() ?? [PacemakerUpgrade.missingCIB]) + (members.count == 2 ? [guardReminder] : [])
+        var findings: [Finding] = upgrade?.findings() ?? [PacemakerUpgrade.missingCIB]
+        if let pacemaker, let release {
+            findings += TargetChecks(pacemaker, route: .rolling).findings(aboutName: release)
+        }
+        return findings + (members.count == 2 ? [guardReminder] : [])
     }
 
     private var guardReminder: Finding {

@@ -16,6 +16,10 @@ public struct PreflightInput: Sendable {
     var pacemaker: PacemakerCIB?
     /// The Pacemaker of upgraded nodes, as far as it is known.
     public var pacemakerTarget = PacemakerTarget()
+    /// The `--release` of `check`.
+    package var release: String?
+    /// The refusal, if the old nodes run corosync 1.
+    let corosync1: ConfigurationError?
     /// The node that is to be upgraded first, by name.
     package let first: String?
     /// The ids of all nodes, if `ringbridge upgrade plan` has decided their order.
@@ -49,10 +53,15 @@ public struct PreflightInput: Sendable {
         self.nodes = nodes
         self.first = first
         readsKeys = !isRehearsal
-        relay = (try? files.settings()).flatMap { $0.difference == nil ? $0 : nil }
+        let refusal = Corosync1.refusal(of: files.old, cib: pacemaker)
+        corosync1 = refusal
+        relay = (try? files.settings()).flatMap { $0.difference == nil && refusal == nil ? $0 : nil }
         self.pacemaker = pacemaker
     }
 
     /// Why the nodes of the two files cannot be one ring; never empty if `relay` is nil.
-    package var ringFailures: [Finding] { results(of: UpgradeCheck.ringChecks).filter { $0.severity == .critical } }
+    package var ringFailures: [Finding] {
+        if let corosync1 { return [corosync1.finding.about(RelayFiles.Subject.oldRing.rawValue)] }
+        return results(of: UpgradeCheck.ringChecks).filter { $0.severity == .critical }
+    }
 }

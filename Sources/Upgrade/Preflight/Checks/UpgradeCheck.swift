@@ -1,4 +1,5 @@
 import Configuration
+import PacemakerPreflight
 import PreflightKit
 import Reporting
 import UpgradeModel
@@ -19,6 +20,10 @@ struct UpgradeCheck: Sendable {
 extension PreflightInput {
     /// Runs every check.
     public func check() -> UpgradeReport {
+        guard corosync1 == nil else {
+            let cib: [Finding]? = pacemaker.map { TargetChecks($0, route: .newCluster).findings(for: release) }
+            return UpgradeReport(results: ringFailures + (cib ?? [TargetChecks.missingCIB]))
+        }
         let quorum = schedule.findings
         // The schedule and the relay both object to quorum options that corosync refuses. Once is enough.
         let isReported = quorum.contains { $0.subject == "quorum" && $0.severity == .critical }

@@ -40,6 +40,7 @@ public struct CorosyncConversion: Sendable {
             generation: .corosync2,
             knownIDs: cib?.idsByName ?? [:]
         )
+        if let refusal = Corosync1.refusal(of: old, cib: cib) { throw refusal }
         var editor = ConversionEditor(old, text: text, to: transport)
         let nodes = editor.upgradedNodes(cib: cib)
         var obstacles = old.obstacles

@@ -22,15 +22,15 @@ extension CmanPlanner {
     func checkTarget() throws {
         guard let file = cman.cib else { return }
         let text = String(decoding: try planner.directory.content(of: file), as: UTF8.self)
-        var checks = CmanTargetChecks(try PacemakerCIB(text: text, file: file.name), isConverted: true)
+        var checks = TargetChecks(try PacemakerCIB(text: text, file: file.name), route: .converted)
         let fileSystems = cman.services.flatMap { $0.facts?.fileSystems ?? [] }
         let xfs = Set(fileSystems.filter { $0.type == "xfs" }.map(\.mount))
         let resources = ConfiguredResource.all(in: try CIBElement(text), on: "")
         checks.xfsMounts = Set(resources.filter { $0.mount.map(xfs.contains) == true }.map(\.id))
         checks.hasVolumes = fileSystems.contains { LogicalVolume(device: $0.device) != nil }
         for var finding in checks.findings(for: plan.system?.release) {
-            if finding.subject == CmanTargetChecks.agentsSubject, request.accepted.contains(.agents) {
-                finding.severity = .warning
+            if finding.subject == TargetChecks.agentsSubject, request.accepted.contains(.agents) {
+                finding.severity = max(finding.severity, .warning)
             }
             planner.findings.append(finding)
         }

@@ -115,10 +115,16 @@ extension Planner {
                     finding.summary,
                     remedy: "a reinstalled node needs its configuration"
                 )
-            case .agents where finding.severity == .critical && request.accepted.contains(.agents):
-                var accepted = finding
-                accepted.severity = .warning
-                return accepted
+            case .agents where plan.isPatchRun: return nil
+            case .agents where finding.severity == .critical:
+                var finding = finding
+                // Nodes that already have this release got the agent from elsewhere.
+                if request.accepted.contains(.agents) || keepsMajorRelease {
+                    finding.severity = .warning
+                } else {
+                    finding.remedy = "\(finding.remedy ?? ""); if you supply their agents, pass --accept agents"
+                }
+                return finding
             case .fencing, .twoNodeFencing: return Self.fencingFinding(finding, for: plan)
             default: return finding
             }

@@ -33,6 +33,13 @@ extension Planner {
         return plan.clusterNodes.contains { survey[$0.name]?.system.isRelease(release) == false }
     }
 
+    var keepsMajorRelease: Bool {
+        guard let name = targetRelease?.name else { return false }
+        return plan.clusterNodes.allSatisfy {
+            SystemRelease(named: survey[$0.name]?.system.release ?? "")?.name == name
+        }
+    }
+
     /// Nil if that is for the administrator to decide.
     func defaultMethod() -> UpgradePlan.Method? {
         if request.changesConfiguration { return .reload }
@@ -63,7 +70,7 @@ extension Planner {
         }
         guard let target = targetRelease else {
             let remedy = "pass --pacemaker, and check that it has the agents of your resources"
-            return note("release", "\(release) is not in the table of releases", remedy: remedy)
+            return note("release", "not checked: \(release) is not in the table of releases", remedy: remedy)
         }
         let summary = "\(release) has corosync \(target.corosync)"
         if plan.method == .relay, target.corosync < 3 {
