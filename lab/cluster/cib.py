@@ -41,9 +41,12 @@ def add_primitive(parent: Element, name: str, agent: str, parameters: Values, *m
 class Cib:
     """Power fencing, the resource `writer` and, if the shape has it, PostgreSQL. Callers may add to its sections."""
 
-    def __init__(self, shape: Shape) -> None:
+    def __init__(self, shape: Shape, is_pacemaker1: bool = False) -> None:
         self._shape = shape
-        versions = {"crm_feature_set": "3.16.1", "validate-with": "pacemaker-3.9"}
+        self._is_pacemaker1 = is_pacemaker1
+        self.roles = ("Master", "Slave") if is_pacemaker1 else ("Promoted", "Unpromoted")
+        feature_set, schema = ("3.0.14", "2.10") if is_pacemaker1 else ("3.16.1", "3.9")
+        versions = {"crm_feature_set": feature_set, "validate-with": f"pacemaker-{schema}"}
         self.root = Element("cib", versions, admin_epoch="0", epoch="1", num_updates="0")
         configuration = SubElement(self.root, "configuration")
         self._options = SubElement(configuration, "crm_config")
@@ -81,18 +84,23 @@ class Cib:
             is_delayed = self._shape.nodes == 2 and node == survivor
             self.add_fence_device(node, pcmk_delay_base=FENCE_DELAY if is_delayed else 0)
 
+    def add_promotable_clone(self, name: str, meta: Values) -> Element:
+        """Adds one that has no primitive yet."""
+        clone = SubElement(self.resources, "master" if self._is_pacemaker1 else "clone", id=name)
+        add_pairs(clone, "meta_attributes", name, meta if self._is_pacemaker1 else {"promotable": "true", **meta})
+        return clone
+
     def add_promotable(
         self, database: Database, agent: str, parameters: Values, intervals: tuple[int, int], meta: Values
     ) -> None:
         """`intervals` are those of the monitors of the promoted role and of the other, in seconds."""
-        clone = SubElement(self.resources, "clone", id=database.clone)
-        add_pairs(clone, "meta_attributes", database.clone, {"promotable": "true", **meta})
-        roles = zip(("Promoted", "Unpromoted"), intervals, strict=True)
+        clone = self.add_promotable_clone(database.clone, meta)
+        roles = zip(self.roles, intervals, strict=True)
         monitors = [{"interval": f"{seconds}s", "role": role} for role, seconds in roles]
         add_primitive(clone, database.resource, agent, parameters, *monitors)
 
     def _add_postgresql(self) -> None:
-        """The resources and constraints that PAF's manual asks for, with the role names of Pacemaker 2.1 and 3."""
+        """The resources and constraints that PAF's manual asks for."""
         database = postgresql.PostgreSQL(self._shape)
         parameters = {"bindir": postgresql.PROGRAMS, "pgdata": postgresql.DATA, "pghost": postgresql.SOCKETS}
         self.add_promotable(database, "ocf:heartbeat:pgsqlms", parameters, (15, 16), {"notify": "true"})
@@ -102,7 +110,7 @@ class Cib:
         """Adds the virtual address of the primary of `clone`."""
         parameters = {"ip": self._shape.address(SERVICE), "cidr_netmask": 24, "nic": "eth0"}
         add_primitive(self.resources, postgresql.ADDRESS, "ocf:heartbeat:IPaddr2", parameters, {"interval": "15s"})
-        colocation = {"rsc": postgresql.ADDRESS, "with-rsc": clone, "with-rsc-role": "Promoted"}
+        colocation = {"rsc": postgresql.ADDRESS, "with-rsc": clone, "with-rsc-role": self.roles[0]}
         SubElement(self.constraints, "rsc_colocation", colocation, id="address-on-primary", score="INFINITY")
         # The address outlives the demotion, so that the standbys receive the primary's last WAL.
         for first, then in (("promote", "start"), ("demote", "stop")):

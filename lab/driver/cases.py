@@ -10,6 +10,7 @@ KNET = replace(THREE, knet=True)
 ENCRYPTED = replace(KNET, encrypted=True)
 POSTGRESQL = replace(THREE, postgresql=True)
 PACEMAKER1 = replace(THREE, pacemaker1=True, encrypted=True, promotable=True)
+RHEL7 = replace(POSTGRESQL, pacemaker1=True, encrypted=True)
 PGSQL = replace(TWO, application=Workload.PGSQL)
 GALERA = replace(THREE, application=Workload.GALERA)
 SLOW = Fault(Mishap.SLOW_REPLICA, "in", "upgrade-system")
@@ -46,6 +47,8 @@ CASES = {
     ),
     "pacemaker1": Plan(PACEMAKER1),
     "pacemaker1-rollback": Plan(PACEMAKER1, Ending.FIRST_NODE),
+    "pacemaker1-postgresql": Plan(RHEL7),
+    "pacemaker1-postgresql-rollback": Plan(RHEL7, Ending.LAST_OLD_NODE),
     "pacemaker1-to-3": Plan(PACEMAKER1, Ending.TWO_HOPS),
     "pacemaker1-no-node-ids": Plan(replace(PACEMAKER1, nodes=2, anonymous=True, delays=True)),
     "rolling": Plan(replace(ENCRYPTED, promotable=True, sudo=True), late_reboot=True),

@@ -10,12 +10,9 @@ ANONYMOUS_BASE = 10 << 24 | 83 << 16
 """corosync makes the id of a node from its address, which is this plus its number."""
 
 
-def _add_promotable(cib: Cib, is_pacemaker1: bool) -> None:
-    clone = SubElement(cib.resources, "master" if is_pacemaker1 else "clone", id="database")
-    if not is_pacemaker1:
-        add_pairs(clone, "meta_attributes", "database", {"promotable": "true"})
-    roles = ("Master", "Slave") if is_pacemaker1 else ("Promoted", "Unpromoted")
-    monitors = [{"interval": f"{10 + index}s", "role": role} for index, role in enumerate(roles)]
+def _add_promotable(cib: Cib) -> None:
+    clone = cib.add_promotable_clone("database", {})
+    monitors = [{"interval": f"{10 + index}s", "role": role} for index, role in enumerate(cib.roles)]
     add_primitive(clone, "stateful", "ocf:pacemaker:Stateful", {}, *monitors)
 
 
@@ -45,12 +42,10 @@ def _add_idle_resources(cib: Cib, layout: Layout) -> None:
 
 def first_cib(layout: Layout) -> str:
     """Every node has an attribute. The writer never runs on a remote or guest node."""
-    cib = Cib(layout)
+    cib = Cib(layout, layout.pacemaker1)
     if application := applications.of(layout):
         application.add_resources(cib)
     _add_idle_resources(cib, layout)
-    if layout.pacemaker1:
-        cib.root.attrib |= {"crm_feature_set": "3.0.14", "validate-with": "pacemaker-2.10"}
     for node in layout.members:
         cib.add_fence_device(node, **({"pcmk_delay_max": "30s"} if layout.delays else {}))
         entry = SubElement(cib.nodes, "node", id=str(node + ANONYMOUS_BASE * layout.anonymous), uname=f"node{node}")
@@ -62,7 +57,7 @@ def first_cib(layout: Layout) -> str:
         cib.set_properties({"priority-fencing-delay": 60, "stonith-timeout": 150})
         cib.set_resource_defaults({"priority": 1})
     if layout.promotable:
-        _add_promotable(cib, layout.pacemaker1)
+        _add_promotable(cib)
     if layout.remote:
         _add_remote_nodes(cib, remote=layout.nodes + 1, guest=layout.nodes + 2)
     return str(cib)

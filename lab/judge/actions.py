@@ -5,7 +5,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 RESULT = re.compile(
-    r"^(\w+ +\d+ [\d:]+)(\.\d+)?.* Result of (start|stop|promote|demote|migrate_from)"
+    r"^(\w+ +\d+ [\d:]+)(\.\d+)?.*\sResult of (start|stop|promote|demote|migrate_from)"
     r" operation for (\S+) on node(\d+): (?:ok|0 \(ok\))",
     re.MULTILINE | re.IGNORECASE,
 )

@@ -128,6 +128,10 @@ class ForecastTests(UpgradeCase):
     def test_a_migration_starts_the_resource_on_its_target(self):
         line = "Jan 02 00:00:01.000 node2 notice: Result of migrate_from operation for node3 on node2: ok"
         self.assertEqual(parse_actions(line, 86_400)[0][1:], ("start", "node3", 2))
+        # Pacemaker 1.1 has a tab there.
+        line = "Jan 02 00:00:09 [99] node1 crmd: notice: process_lrm_event:\t"
+        line += "Result of stop operation for db on node1: 0 (ok)"
+        self.assertEqual(parse_actions(line, 86_400)[0][1:], ("stop", "db", 1))
 
 
 class ReportTests(UpgradeCase):
