@@ -232,10 +232,14 @@ def damage(found: list[str]) -> int:
 
 
 def totals(evidence: Evidence) -> dict[str, float]:
-    """The acknowledged writes, and the longest pause in a handover."""
+    """The acknowledged writes, the longest pause in a handover, and the faults of the bridge."""
     ledgers = evidence.ledgers.values()
     pauses = [ledger.pause(instance) or 0 for ledger in ledgers for instance in evidence.crossings(ledger)]
-    return {"writes": sum(len(ledger.acknowledged) for ledger in ledgers), "longest_pause": max(pauses, default=0)}
+    return {
+        "writes": sum(len(ledger.acknowledged) for ledger in ledgers),
+        "longest_pause": max(pauses, default=0),
+        "bridge_faults": len(evidence.events("bridge-fault")),
+    }
 
 
 def figures(evidence: Evidence) -> str:
