@@ -92,7 +92,7 @@ build:
 	RINGBRIDGE_COLD_OPTIONS="$$(scripts/compiler-options cold)" swift build $(RELEASE) $(FLAGS) --product ringbridge
 
 # Not optimised, which is fast enough for six nodes.
-demo: CAPTURE := captures/bridge/kernel-changes-sides.pcap.gz
+demo: CAPTURE := captures/bridge/kernel-messages.pcap.gz
 demo:
 	@scripts/setup build
 	@swift build $(DEBUG) --product ringbridge-demo $(QUIET)

@@ -219,6 +219,13 @@ import WireFormat
         #expect(twice.checked().summary.messages.text == once.checked().summary.messages.text)
     }
 
+    /// `make demo` checks this capture. The count is from the logs of the programs that sent the messages.
+    @Test func messagesCrossBetweenLiveKernelsAndCorosync() throws {
+        let result = try Recording(fixture: "kernel-messages", isEncrypted: true).checked()
+        #expect(result.summary.verdict == .good)
+        #expect(result.summary.messages.text == "60 crossed")
+    }
+
     @Test func withoutTheKeyNothingIsChecked() throws {
         var recording = try Recording(fixture: "kernel-changes-sides", isEncrypted: true)
         #expect(recording.checked().summary.verdict == .good)
