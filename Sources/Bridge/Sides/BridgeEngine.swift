@@ -338,6 +338,11 @@ public struct BridgeEngine: Sendable {
     /// Nil until it is known, and if there were no legacy proxies to resume.
     package var resumeOutcome: ResumeOutcome? { sides.legacy[0].resumeOutcome }
 
+    /// Store it with `BridgeEvent.storeReliableSequence`, for `BridgeEngineConfiguration.reliableDigests`.
+    package func digest(of sequence: UInt16, from sender: UInt32) -> UInt32 {
+        sides.legacy[0].digest(of: sequence, from: sender)
+    }
+
     /// The `config_version` with which legacy proxies join.
     package var legacyConfigVersion: UInt32 { (sides.legacy[0] as? LegacySide)?.configVersion ?? 0 }
 

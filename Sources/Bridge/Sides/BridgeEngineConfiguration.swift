@@ -116,6 +116,8 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
     /// The last sequence number that an earlier process of this bridge accepted from each native legacy member (see
     /// `BridgeEvent.storeReliableSequence`).
     public var reliableSequences: [UInt32: UInt16] = [:]
+    /// The digests of those messages. A busy sender can give its next message the same number.
+    package var reliableDigests: [UInt32: UInt32] = [:]
     /// The last join of a legacy proxy that an earlier process stored (see `BridgeEvent.storeJoin`); nil for none.
     public var unfinishedJoin: UnfinishedJoin?
     /// Whether one failed link can cut off both the bridge and an upgraded node (see `RollCall`).

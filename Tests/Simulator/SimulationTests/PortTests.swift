@@ -15,7 +15,7 @@ import Testing
     }
 
     /// After a restart or a swap, a kernel's counter comes round to the number that the previous process has stored.
-    @Test(arguments: [77, 261, 309] as [UInt64]) func aStoredNumberHidesNoLaterMessage(seed: UInt64) {
+    @Test(arguments: [77, 261, 309, 410_012] as [UInt64]) func aStoredNumberHidesNoLaterMessage(seed: UInt64) {
         #expect(PortComparison(seed: seed).differences == [])
     }
 

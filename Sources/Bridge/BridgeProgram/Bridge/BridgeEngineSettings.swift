@@ -35,6 +35,7 @@ extension BridgeSettings {
         engine.totem = totemSettings
         engine.totem.storedRingSequences = state.all(.ringSequence)
         engine.reliableSequences = state.all(.reliableSequence).mapValues { UInt16(truncatingIfNeeded: $0) }
+        engine.reliableDigests = state.all(.reliableSequence).mapValues { UInt32($0 >> UInt32.bitWidth) }
         engine.unfinishedJoin = state.unfinishedJoin(at: MonotonicClock.now())
         engine.ports = PortMap(
             entries: Dictionary(

@@ -82,7 +82,11 @@ struct LegacySide: EngineSide {
             timers: configuration.legacy.timers
         )
         configVersion = configuration.legacy.configVersion
-        received = ReceivedMessages(restoring: configuration.reliableSequences, timers: configuration.legacy.timers)
+        received = ReceivedMessages(
+            restoring: configuration.reliableSequences,
+            digests: configuration.reliableDigests,
+            timers: configuration.legacy.timers
+        )
         prober = ListenerProber(configuration)
     }
 

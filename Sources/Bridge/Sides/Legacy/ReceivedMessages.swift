@@ -24,7 +24,22 @@ package struct ReceivedMessages: Sendable {
 
     private struct Identity: Equatable {
         var sequence: UInt16
-        var digest = 0
+        /// Zero if an earlier release has stored only the number.
+        var digest: UInt32
+
+        /// FNV-1a, because the next process must arrive at the same value.
+        static func digest(of message: CmanUserMessage, _ payload: UnsafeRawBufferPointer) -> UInt32 {
+            let prime: UInt32 = 16_777_619
+            var digest: UInt32 = 2_166_136_261
+            digest = (digest ^ message.target) &* prime
+            digest = (digest ^ UInt32(message.targetPort)) &* prime
+            for byte in payload { digest = (digest ^ UInt32(byte)) &* prime }
+            return max(1, digest)
+        }
+
+        func mayEqual(_ other: Identity) -> Bool {
+            sequence == other.sequence && (digest == other.digest || digest == 0)
+        }
     }
 
     private struct Reliable {
@@ -32,9 +47,9 @@ package struct ReceivedMessages: Sendable {
         var receipt: Receipt?
         /// The proxies that hold an acknowledgement for it.
         var held: [(proxy: UInt32, tag: CmanTag)] = []
-        /// When it was accepted. Nil if an earlier bridge process accepted it, which has left only its number.
+        /// When it was accepted. Nil if an earlier bridge process accepted it.
         var arrival: Instant?
-        /// For such a number: when its sender was first seen to have gone on to another message.
+        /// For such a message: when its sender was first seen to have gone on to another message.
         var superseded: Instant?
     }
 
@@ -46,18 +61,27 @@ package struct ReceivedMessages: Sendable {
     private var lastReceipt: UInt64 = 0
 
     /// Restores the last sequence numbers that an earlier process accepted.
-    package init(restoring sequences: [UInt32: UInt16], timers: CmanTimers) {
+    package init(restoring sequences: [UInt32: UInt16], digests: [UInt32: UInt32] = [:], timers: CmanTimers) {
         self.timers = timers
-        reliable = sequences.mapValues { Reliable(identity: Identity(sequence: $0)) }
+        for (sender, sequence) in sequences {
+            reliable[sender] = Reliable(identity: Identity(sequence: sequence, digest: digests[sender] ?? 0))
+        }
     }
 
-    /// The restored sequence numbers of the senders that have sent nothing since.
+    /// The restored sequence numbers that have no digest, of the senders that have sent nothing since.
     package var restored: [UInt32: UInt16] {
-        reliable.compactMapValues { $0.arrival == nil && $0.superseded == nil ? $0.identity.sequence : nil }
+        reliable.compactMapValues { $0.identity.digest == 0 && $0.superseded == nil ? $0.identity.sequence : nil }
+    }
+
+    /// The digest of the last reliable message of `sender` if that has this number, and otherwise zero.
+    func digest(of sequence: UInt16, from sender: UInt32) -> UInt32 {
+        guard let identity = reliable[sender]?.identity, identity.sequence == sequence else { return 0 }
+        return identity.digest
     }
 
     /// The number of the last reliable message that was accepted from each sender.
     var lastSequences: [UInt32: UInt16] { reliable.mapValues(\.identity.sequence) }
+    var lastDigests: [UInt32: UInt32] { reliable.mapValues(\.identity.digest).filter { $0.value != 0 } }
 
     /// A proxy has joined, so no copy of an old message can come: its sender has since passed the barrier of that join.
     /// A sender may have restarted while no proxy was a member, and a new message could have the old one's number.
@@ -78,11 +102,7 @@ package struct ReceivedMessages: Sendable {
         by proxy: UInt32,
         at now: Instant
     ) -> Verdict {
-        var hasher = Hasher()
-        hasher.combine(message.target)
-        hasher.combine(message.targetPort)
-        hasher.combine(bytes: payload)
-        let identity = Identity(sequence: message.sequence, digest: hasher.finalize())
+        let identity = Identity(sequence: message.sequence, digest: Identity.digest(of: message, payload))
         guard let tag = message.heldAcknowledgement else {
             let last = unreliable.updateValue((identity, now), forKey: message.source)
             let isCopy = last.map { $0.identity == identity && now - $0.arrival < timers.longestReordering } ?? false
@@ -103,8 +123,9 @@ package struct ReceivedMessages: Sendable {
     /// Returns nil for a new message.
     private func recognise(_ identity: Identity, after last: Reliable, at now: Instant) -> Verdict? {
         let lag = last.identity.sequence &- identity.sequence
-        if let since = last.superseded { return lag == 0 && now - since < timers.longestReordering ? .stale : nil }
-        guard let arrival = last.arrival else { return lag == 0 ? .released : nil }
+        let mayBeCopy = last.identity.mayEqual(identity)
+        if let since = last.superseded { return mayBeCopy && now - since < timers.longestReordering ? .stale : nil }
+        guard let arrival = last.arrival else { return mayBeCopy ? .released : nil }
         // A copy can have waited in the socket for as long as the members tolerate a stalled bridge.
         if identity == last.identity, now - arrival < timers.deadNode + timers.hello {
             return last.receipt == nil ? .released : .copy

@@ -20,11 +20,14 @@ struct PendingMembership: Sendable {
 }
 
 extension LegacySide {
+    func digest(of sequence: UInt16, from sender: UInt32) -> UInt32 { received.digest(of: sequence, from: sender) }
+
     // MARK: Storing
 
     func record(in state: inout ResumeState) {
         state.cluster = clusterNumber
         state.reliableSequences = received.lastSequences
+        state.reliableDigests = received.lastDigests
         // A witness, or a proxy whose node has gone, would not be wanted again.
         guard let membership = pendingMembership?.stored ?? settledMembership,
             Set(membership.proxies.keys).isSubset(of: state.ringMembers.map(\.id))

@@ -25,6 +25,12 @@ private struct Entry: WireStructure {
     var value: UInt64 = 0
     var ports: [UInt8] = []
 
+    /// That of a sequence number takes the place of the ports, which earlier releases ignore there.
+    var digest: UInt32? {
+        get { ports.count == MemoryLayout<UInt32>.size ? ports.reduce(0) { $0 << 8 | UInt32($1) } : nil }
+        set { ports = newValue.map { withUnsafeBytes(of: $0.bigEndian, Array.init) } ?? [] }
+    }
+
     var member: ResumeState.Member { ResumeState.Member(id: node, votes: UInt32(exactly: value), ports: Set(ports)) }
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
@@ -55,6 +61,9 @@ private struct Layout: WireStructure {
         ringMembers = state.ringMembers.map(Self.entry(of:))
         ringSequences = Self.entries(of: state.ringSequences)
         reliableSequences = Self.entries(of: state.reliableSequences)
+        for (index, entry) in reliableSequences.enumerated() {
+            reliableSequences[index].digest = state.reliableDigests[entry.node]
+        }
         guard let membership = state.membership else { return }
         proxies = membership.proxies.sorted { $0.key < $1.key }.map { Entry(node: $0.key, ports: $0.value.sorted()) }
         view = membership.view
@@ -84,7 +93,10 @@ private struct Layout: WireStructure {
         state.legacyMembers = legacyMembers.map(\.member)
         state.ringMembers = ringMembers.map(\.member)
         for entry in ringSequences { state.ringSequences[entry.node] = entry.value }
-        for entry in reliableSequences { state.reliableSequences[entry.node] = UInt16(exactly: entry.value) }
+        for entry in reliableSequences {
+            state.reliableSequences[entry.node] = UInt16(exactly: entry.value)
+            state.reliableDigests[entry.node] = UInt16(exactly: entry.value) == nil ? nil : entry.digest
+        }
         guard !proxies.isEmpty else { return state }
         var membership = ResumeState.Membership(view: view)
         membership.view.nodes = nodes.compactMap { CmanMember($0) }

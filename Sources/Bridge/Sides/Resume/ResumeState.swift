@@ -31,6 +31,7 @@ public struct ResumeState: Sendable, Hashable {
     var membership: Membership?
     var ringSequences: [UInt32: UInt64] = [:]
     var reliableSequences: [UInt32: UInt16] = [:]
+    var reliableDigests: [UInt32: UInt32] = [:]
     var checkpoint: Checkpoint?
 
     /// Whether the legacy members still count the proxies; nil unless `datagram` is a HELLO of their cluster.
@@ -61,6 +62,7 @@ extension BridgeEngineConfiguration {
     package mutating func resume(from state: ResumeState, age: Interval) {
         totem.storedRingSequences.merge(state.ringSequences, uniquingKeysWith: max)
         reliableSequences = state.reliableSequences
+        reliableDigests = state.reliableDigests
         resumeMembers(of: state, age: age)
     }
 

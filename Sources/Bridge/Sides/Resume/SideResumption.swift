@@ -30,6 +30,9 @@ protocol SideResumption: Sendable {
     /// The ports whose close or gap has not reached all members yet.
     var unfinishedPorts: PortMask { get }
 
+    /// What tells the last reliable message of `sender` from a later one with its number; zero if that is unknown.
+    func digest(of sequence: UInt16, from sender: UInt32) -> UInt32
+
     /// Ignores what the members will repeat for a successor.
     mutating func pause(until end: Instant)
 }
@@ -37,6 +40,7 @@ protocol SideResumption: Sendable {
 extension SideResumption {
     var restingPosition: UInt32? { nil }
     var unfinishedPorts: PortMask { PortMask() }
+    func digest(of sequence: UInt16, from sender: UInt32) -> UInt32 { 0 }
     mutating func pause(until end: Instant) {}
 }
 

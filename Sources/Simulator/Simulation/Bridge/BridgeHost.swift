@@ -241,7 +241,7 @@ package final class BridgeHost: SimulatedHost {
                     transport.transmit($0, to: destination, from: proxy, members: members, host: number, on: network)
                 }
             case .event(let event):
-                carryOut(event, isUrgent: engine.isResuming)
+                carryOut(event, by: engine)
                 observer(event)
             }
         }
@@ -262,17 +262,19 @@ package final class BridgeHost: SimulatedHost {
         return rest.datagrams == 0
     }
 
-    private func carryOut(_ event: BridgeEvent, isUrgent: Bool) {
+    private func carryOut(_ event: BridgeEvent, by engine: BridgeEngine) {
         switch event {
         case .acquireAddress(let node, let side):
             pending[side]?.insert(node)
-            answer(node, side, isUrgent ? Self.urgentProbing : Self.probing)
+            answer(node, side, engine.isResuming ? Self.urgentProbing : Self.probing)
         case .releaseAddress(let node, let side):
             pending[side]?.remove(node)
             held[side]?.remove(node)
             network.release(endpoint(node, side), of: number)
         case .storeRingSequence(let proxy, let sequence): configuration.totem.storedRingSequences[proxy] = sequence
-        case .storeReliableSequence(let sender, let sequence): configuration.reliableSequences[sender] = sequence
+        case .storeReliableSequence(let sender, let sequence):
+            configuration.reliableSequences[sender] = sequence
+            configuration.reliableDigests[sender] = engine.digest(of: sequence, from: sender)
         case .storeJoin(let join): configuration.unfinishedJoin = join
         case .alarm, .note, .stopped, .refusedPacket, .reloadOrdered: break
         }
