@@ -1,4 +1,4 @@
-"""Runs the driver's probe of block devices on this kernel, with ext4 on a loop device.
+"""Runs the driver's probe of block devices on this kernel, with ext4 and LVM on loop devices.
 
 It needs root, so `make test-conversion` runs it.
 """
@@ -18,6 +18,18 @@ device=$(losetup --find --show disk); exec 9< "$device"; losetup --detach "$devi
 mount -t tmpfs none dev; cp -a /dev/null "$device" dev; mount --bind dev /dev
 mount "$device" m; PATH=$PWD/bin:$PATH
 """
+LVM_SYSTEM = REPOSITORY / ".build/debian/systemd"
+# Two physical volumes, of which the second has no metadata, and a copy of each disk.
+COPIES = f"""root={LVM_SYSTEM}
+attach() {{ loop=$(losetup --find --show $1); eval "exec $2< $loop"; losetup --detach $loop; cp -a $loop dev/; }}
+lvm() {{ chroot $root lvm "$@" --devices $a,$b --driverloaded n > /dev/null 2>&1; }}
+truncate -s 8M a b; mkdir dev; mount -t tmpfs none dev; cp -a /dev/null /dev/urandom dev
+attach a 3; a=$loop; attach b 4; b=$loop
+mount --bind dev $root/dev; mount -t proc none $root/proc; mount -t sysfs none $root/sys
+for each in run etc/lvm; do mount -t tmpfs none $root/$each; done
+lvm pvcreate $a; lvm pvcreate --metadatacopies 0 $b; lvm vgcreate my-vg $a $b
+cp a c; cp b d; attach c 5; attach d 6; mount --bind dev /dev
+"""
 HOLDERS = {
     "its own mount": ":",
     "a bind mount": "mount --bind m other; umount m",
@@ -27,9 +39,10 @@ HOLDERS = {
 
 
 class DeviceTests(unittest.TestCase):
-    def probe(self, situation: str) -> tuple[int, str]:
-        script = f'{SETUP}{situation}\npython3 "$0" list "$1"'
-        command = ["unshare", "--mount", "--pid", "--fork", "sh", "-ec", script, str(PROBE), str(uuid.uuid4())]
+    def probe(self, situation: str, setup: str = SETUP, subject: str = "") -> tuple[int, str]:
+        script = f'{setup}{situation}\npython3 "$0" list "$1"'
+        command = ["unshare", "--mount", "--pid", "--fork", "bash", "-ec", script, str(PROBE)]
+        command.append(subject or str(uuid.uuid4()))
         with tempfile.TemporaryDirectory() as work:
             result = subprocess.run(command, cwd=work, capture_output=True, text=True, check=False)
         return result.returncode, result.stdout + result.stderr
@@ -41,6 +54,19 @@ class DeviceTests(unittest.TestCase):
 
     def test_an_unmounted_device_is_free(self) -> None:
         self.assertRegex(self.probe("umount m")[1], r"\Adevice free \S+ \S+\nend\n\Z")
+
+    def test_copies_of_physical_volumes_are_seen(self) -> None:
+        output = self.probe("", COPIES, "group:my-vg")[1]
+        volumes = [line.split() for line in output.splitlines()[:-1]]
+        self.assertEqual([(each[:2], each[4]) for each in volumes], [(["volume", "visible"], "my-vg")] * 4, output)
+        self.assertEqual([len({each[column] for each in volumes}) for column in (2, 3, 5)], [4, 2, 1])
+        self.assertEqual(self.probe("", COPIES, "group:my"), (0, "end\n"))
+
+    def test_a_disk_outside_the_devices_file_is_hidden(self) -> None:
+        listing = "mkdir -p up/lvm/devices work; mount -t overlay -o lowerdir=/etc,upperdir=up,workdir=work none /etc;"
+        listing += "echo PVID=$(dd if=a bs=1 skip=544 count=32 status=none) > /etc/lvm/devices/system.devices"
+        output = self.probe(listing, COPIES, "group:my-vg")[1]
+        self.assertEqual([output.count("volume visible"), output.count("volume hidden")], [2, 2], output)
 
     def test_a_broken_tool_gives_no_answer(self) -> None:
         for body in ("exit 127", "exit 2", "exit 0", "echo notice"):

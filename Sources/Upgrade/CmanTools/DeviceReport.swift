@@ -2,6 +2,7 @@
 package struct DeviceQuery: Codable, Sendable, Equatable {
     /// Each is a UUID, or else a device.
     package var fileSystems: [String] = []
+    package var volumeGroups: [String] = []
     package var includesGFS2 = false
     package var includesMappings = false
 
@@ -10,7 +11,8 @@ package struct DeviceQuery: Codable, Sendable, Equatable {
     package var isEmpty: Bool { self == DeviceQuery() }
 
     package var command: ShellCommand {
-        let subjects = fileSystems + (includesGFS2 ? ["gfs2"] : []) + (includesMappings ? ["mappings"] : [])
+        var subjects = fileSystems + volumeGroups.map { "group:\($0)" }
+        subjects += (includesGFS2 ? ["gfs2"] : []) + (includesMappings ? ["mappings"] : [])
         return ShellCommand(python: EmbeddedFiles.devices_py, ["list"] + subjects, text: "the probe of the devices")
     }
 }
@@ -31,7 +33,27 @@ package struct DeviceReport: Codable, Sendable, Equatable {
         }
     }
 
+    /// A physical volume of LVM, according to its label.
+    package struct Volume: Codable, Sendable, Equatable {
+        package var path: String
+        package var id: String
+        package var group: String
+        package var groupID: String
+        /// Whether LVM's devices file lacks it.
+        package var isHidden: Bool
+
+        /// Whether `device` is a logical volume of its group.
+        package func mayHave(_ device: String) -> Bool {
+            let directory = "/dev/mapper/"
+            return device.hasPrefix(directory)
+                && ServiceStorage.Volume(group: group, name: nil).isMapped(
+                    as: String(device.dropFirst(directory.count))
+                )
+        }
+    }
+
     package var fileSystems: [Device] = []
+    package var volumes: [Volume] = []
     package var gfs2: [Device] = []
     /// The lock tables in /sys/fs/gfs2.
     package var mountedTables: [String] = []
@@ -50,6 +72,10 @@ package struct DeviceReport: Codable, Sendable, Equatable {
             case ("mapping", 2): mappings.append(row[1])
             case ("device", 4): fileSystems.append(Device(row[2], name: row[3], isBusy: row[1] != "free"))
             case ("table", 4): gfs2.append(Device(row[2], name: row[3], isBusy: row[1] != "free"))
+            case ("volume", 6):
+                volumes.append(
+                    Volume(path: row[2], id: row[3], group: row[4], groupID: row[5], isHidden: row[1] != "visible")
+                )
             default: return nil
             }
         }

@@ -76,19 +76,28 @@ extension LegacyService.Resource {
     /// Nil for addresses, virtual machines and block storage, which nothing excuses from having stopped.
     fileprivate var subject: String? { type == .netfs ? "netfs \(ServiceFacts.normal(value("mountpoint")))" : program }
 
-    private func value(_ attribute: String) -> String { self[attribute] ?? "" }
+    fileprivate func value(_ attribute: String) -> String { self[attribute] ?? "" }
 }
 
 extension LegacyService {
     /// By a label for the resource. What belongs to the `storage` of the nodes has checks of its own.
-    package func probes(besides storage: HostStorage = HostStorage()) -> [String: ShellProbe] {
+    package func probes(besides storage: HostStorage = HostStorage(), stoppedStatuses: [String: Int32] = [:])
+        -> [String: ShellProbe]
+    {
         var probes: [String: ShellProbe] = [:]
         for resource in resources where resource.needsProbe {
             if resource.type == .lvm, storage.clusteredGroups.contains(resource["vg_name"] ?? "") { continue }
             if resource.storageRole == .replica, storage.isDualPrimary(resource["resource"]) { continue }
-            probes[resource.probeLabel] = ShellProbe(ofResource: wrapperParameters(of: resource))
+            probes[resource.probeLabel] = ShellProbe(ofResource: wrapperParameters(of: resource))?
+                .taking(stoppedStatuses[resource.value("file")])
         }
         return probes
+    }
+
+    /// By the same labels, the file of each script.
+    package var scriptFiles: [String: String] {
+        let scripts = resources.filter { $0.needsProbe && $0.type == .script }
+        return Dictionary(scripts.map { ($0.probeLabel, $0.value("file")) }) { first, _ in first }
     }
 
     /// By the same labels, what each resource controls, if another service may control it too.

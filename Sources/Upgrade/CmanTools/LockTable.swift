@@ -28,7 +28,7 @@ package struct LockTable: Codable, Sendable, Equatable {
     func change(isReturning: Bool) -> ShellCommand {
         let former = isReturning ? new : old
         let wanted = isReturning ? old : new
-        let search = ShellCommand(python: EmbeddedFiles.devices_py, ["find", former, wanted, uuid ?? "-", device])
+        let search = ShellCommand(python: EmbeddedFiles.devices_py, ["find", former, wanted, uuid ?? "-"])
         let locking = isReturning ? "global{locking_type=0} " : ""
         let activation = volume.map { [$0.path, "\(locking)activation{volume_list=[\"\($0.group)\"]}"] } ?? []
         return ShellCommand(

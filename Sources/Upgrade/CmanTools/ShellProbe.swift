@@ -3,6 +3,7 @@ import Reporting
 
 /// A question to a node's shell, which has a `ProbeAnswer`.
 package struct ShellProbe: RawRepresentable, Codable, Sendable, Hashable {
+    package static let runsRgmanager = ShellProbe(["runs_rgmanager"])
     static let agentFunction = "agent_runs"
 
     /// The call of a function in resource_probes.sh or storage_probes.sh.
@@ -11,6 +12,14 @@ package struct ShellProbe: RawRepresentable, Codable, Sendable, Hashable {
     package init(rawValue: String) { self.rawValue = rawValue }
 
     init(_ words: [String]) { rawValue = Shell.line(words) }
+
+    /// Only that of a `<script>` takes the exit status that means stopped.
+    package func taking(_ status: Int32?) -> ShellProbe {
+        guard let status, isOfScript else { return self }
+        return ShellProbe(rawValue: "\(rawValue) \(status)")
+    }
+
+    package var isOfScript: Bool { rawValue.hasPrefix("script_runs ") }
 
     package func command(text: String) -> ShellCommand {
         var command = ShellCommand(rawValue, text: text)
@@ -35,6 +44,7 @@ package enum StorageProbe {
     /// LVM would then write to one copy only.
     package static func exposesDisk(_ replica: String) -> ShellProbe { ShellProbe(["exposes_disk", replica]) }
     package static func isInSync(_ replica: String) -> ShellProbe { ShellProbe(["is_in_sync", replica]) }
+    package static func hasLatestCopy(_ replica: String) -> ShellProbe { ShellProbe(["has_latest_copy", replica]) }
     package static func isResynchronising(_ replica: String) -> ShellProbe {
         ShellProbe(["is_resynchronising", replica])
     }

@@ -1,9 +1,9 @@
 """Asks the kernel about block devices. It runs on the nodes, whose oldest Python is 2.3.
 
-    list SUBJECT...             `DeviceReport` reads the output
-    find OLD NEW UUID DEVICE    prints the device of the GFS2 with one of two lock tables, and its table; or `absent`
+    list SUBJECT...      `DeviceReport` reads the output
+    find OLD NEW UUID    prints the device of the GFS2 with one of two lock tables, and its table; or `absent`
 
-A subject is `gfs2`, `mappings`, the UUID of a file system, or a device. An unknown UUID is `-`.
+A subject is `gfs2`, `mappings`, `group:NAME`, the UUID of a file system, or a device. An unknown UUID is `-`.
 
 A mounted file system claims its device, so an exclusive open fails (open(2), O_EXCL). That holds whatever the path or
 the namespace of the mount, and also after a lazy unmount.
@@ -14,6 +14,7 @@ import fcntl
 import glob
 import os
 import re
+import struct
 import sys
 
 BLKFLSBUF = 0x1261
@@ -28,6 +29,12 @@ SUPERBLOCK_SIZE = 512
 MAGIC_AND_TYPE = "\x01\x16\x19\x70\0\0\0\x01"
 LOCK_TABLE = slice(160, 224)
 UUID = slice(256, 272)
+# lib/label/label.h and lib/format_text/layout.h in lvm2.
+SECTOR = 512
+LABEL_SECTORS = 4
+METADATA_IS_IGNORED = 1
+LONGEST_METADATA = 1 << 24
+DEVICES_FILE = "/etc/lvm/devices/system.devices"
 
 
 def word(text):
@@ -71,13 +78,21 @@ def lower_layers():
     if os.path.exists("/etc/drbd.conf"):
         numbers = [number(path) for path in run(["drbdadm", "sh-ll-dev", "all"])[1].split()]
     if not glob.glob("/sys/block/*/holders"):
-        for major, minor in re.findall(r"\((\d+), (\d+)\)", dmsetup("deps")):
-            numbers.append(os.makedev(int(major), int(minor)))
+        numbers += below_mappings("")
     return numbers
 
 
-def top_devices():
-    # type: () -> list[str]
+def below_mappings(pattern):
+    # type: (str) -> list[int]
+    """The devices that the mappings use whose names begin like `pattern`."""
+    numbers = []
+    for line in re.findall("(?m)^%s.*" % pattern, dmsetup("deps")):
+        numbers += [os.makedev(int(major), int(minor)) for major, minor in re.findall(r"\((\d+), (\d+)\)", line)]
+    return numbers
+
+
+def top_devices(besides):
+    # type: (list[int]) -> list[str]
     """A path of multipath, or the disk of DRBD, has the same content as the device above it, and is always claimed."""
     lower = lower_layers()
     mapped = dict([(number(path), path) for path in glob.glob("/dev/mapper/*") if path != "/dev/mapper/control"])
@@ -89,7 +104,8 @@ def top_devices():
             major, minor = [int(each) for each in open(file).read().split(":")]
             device = os.makedev(major, minor)
             path = mapped.get(device, "/dev/" + os.path.basename(directory).replace("!", "/"))
-            if major in LOCAL_MAJORS or device in lower or glob.glob(directory + "/holders/*"):
+            is_claimed = device in lower or glob.glob(directory + "/holders/*")
+            if major in LOCAL_MAJORS or (is_claimed and device not in besides):
                 if directory == disk:
                     break
             elif number(path) == device:
@@ -116,16 +132,16 @@ def state(path):
     return "free"
 
 
-def read_superblock(path, is_fresh):
-    # type: (str, bool) -> str
+def read(path, offset, size, is_fresh):
+    # type: (str, int, int, bool) -> str
     descriptor = os.open(path, os.O_RDONLY)
     try:
         if is_fresh:
             fcntl.ioctl(descriptor, BLKFLSBUF, 0)
-        if os.lseek(descriptor, 0, 2) <= SUPERBLOCK:
+        if os.lseek(descriptor, 0, 2) <= offset:
             return ""
-        os.lseek(descriptor, SUPERBLOCK, 0)
-        return os.read(descriptor, SUPERBLOCK_SIZE).decode("latin-1")
+        os.lseek(descriptor, offset, 0)
+        return os.read(descriptor, size).decode("latin-1")
     finally:
         os.close(descriptor)
 
@@ -135,9 +151,9 @@ def scan():
     """The devices that can be read, and those of them with GFS2."""
     readable = []
     shared = []
-    for path in top_devices():
+    for path in top_devices([]):
         try:
-            block = read_superblock(path, False)
+            block = read(path, SUPERBLOCK, SUPERBLOCK_SIZE, False)
         except EnvironmentError:
             if error_of_open(path, os.O_EXCL) == errno.EBUSY:
                 sys.exit("%s is in use, and cannot be read" % path)
@@ -153,7 +169,7 @@ def describe_gfs2(path):
     # type: (str) -> tuple[str, str, str]
     """Its state, lock table and UUID. Another node may have changed the table since this one has cached it."""
     use = state(path)
-    block = read_superblock(path, use == "free")
+    block = read(path, SUPERBLOCK, SUPERBLOCK_SIZE, use == "free")
     return use, word(block[LOCK_TABLE].split("\0")[0]), "".join(["%02x" % ord(each) for each in block[UUID]])
 
 
@@ -169,10 +185,70 @@ def list_file_systems(subjects, paths):
                 say("device", state(path), path, subject)
 
 
+def unpack(layout, text):
+    # type: (str, str) -> list[int]
+    return list(struct.unpack(layout, text[: struct.calcsize(layout)].encode("latin-1")))
+
+
+def read_metadata(path, start):
+    # type: (str, int) -> str
+    """The area is a ring after its header."""
+    length, offset, size, flags = unpack("<32xQQQ4xI", read(path, start, SECTOR, False))
+    if flags & METADATA_IS_IGNORED or size > LONGEST_METADATA or offset > length:
+        return ""
+    first = min(size, length - offset)
+    return read(path, start + offset, first, False) + read(path, start + SECTOR, size - first, False)
+
+
+def describe_volume(path):
+    # type: (str) -> tuple[str, str]
+    """The id of a physical volume and its group's metadata, as far as it has them. LVM itself would hide a copy."""
+    sectors = read(path, 0, LABEL_SECTORS * SECTOR, True)
+    for start in range(0, len(sectors), SECTOR):
+        label = sectors[start : start + SECTOR]
+        if label.startswith("LABELONE") and label[24:32] == "LVM2 001":
+            header = label[unpack("<20xI", label)[0] :]
+            # The data areas and then the metadata areas, each list ending with a zero.
+            areas = [unpack("<Q", header[each:])[0] for each in range(40, len(header) - 15, 16)]
+            metadata = areas[areas.index(0) + 1]
+            return header[:32], metadata and read_metadata(path, metadata) or ""
+    return "", ""
+
+
+def is_hidden_from_lvm(volume):
+    # type: (str) -> bool
+    if not os.path.exists(DEVICES_FILE) or "PVID=" + volume in open(DEVICES_FILE).read():
+        return False
+    return "use_devicesfile=0" not in run(["lvmconfig", "--typeconfig", "full", "devices/use_devicesfile"])[1]
+
+
+def list_groups(groups, readable):
+    # type: (list[str], list[str]) -> None
+    active = below_mappings("(?:%s)-[^-]" % "|".join([re.escape(each.replace("-", "--")) for each in groups]))
+    volumes = []
+    # A physical volume need not have metadata, but is then listed in that of another.
+    owners = {}
+    for path in top_devices(active):
+        if path in readable or number(path) in active:
+            volume, metadata = describe_volume(path)
+            volumes.append((path, volume))
+            for group in re.findall(r'(?m)^(\S+) \{\s*id = "(.*?)"', metadata)[:1]:
+                for member in re.findall(r'id = "(.*?)"', metadata):
+                    if group[0] in groups:
+                        owners[member.replace("-", "")] = group
+    for path, volume in volumes:
+        if volume in owners:
+            visibility = is_hidden_from_lvm(volume) and "hidden" or "visible"
+            say("volume", visibility, path, volume, *owners[volume])
+
+
 def list_all(subjects):
     # type: (list[str]) -> None
     readable, shared = scan()
-    uuids = [each for each in subjects if each not in ["gfs2", "mappings"] and not each.startswith("/")]
+    uuids = [each for each in subjects if not re.match("gfs2$|mappings$|group:|/", each)]
+    groups = [each[len("group:") :] for each in subjects if each.startswith("group:")]
+    if groups:
+        list_groups(groups, readable)
     if uuids and readable:
         list_file_systems(uuids, readable)
     for path in subjects:
@@ -191,15 +267,13 @@ def list_all(subjects):
     say("end")
 
 
-def find(old, new, wanted, usual):
-    # type: (str, str, str, str) -> None
-    """A copy of the disk has the same superblock, so then only the name that the device had at `plan` decides."""
+def find(old, new, wanted):
+    # type: (str, str, str) -> None
     found = []
     for path in scan()[1]:
         use, table, uuid = describe_gfs2(path)
         if table in [old, new] and wanted.replace("-", "").lower() in ["", uuid]:
             found.append((path, use, table))
-    found = [each for each in found if number(each[0]) == number(usual)] or found
     if len(found) > 1:
         sys.exit("%s have the same GFS2: set multipath up, or hide the copies" % ", ".join([each[0] for each in found]))
     for path, use, table in found:

@@ -13,6 +13,7 @@ final class TwoSidedCluster: UpgradeSite {
         var canFence = true
         var boots = 0
         var hasCman = true
+        var hasRgmanager = true
         var startsAtBoot = true
         var file = ClusterConfRevision(version: 1)
         var ccsd = OldSide.CCSDState.stopped
@@ -36,6 +37,8 @@ final class TwoSidedCluster: UpgradeSite {
     var plan: UpgradePlan
     let nodes: [Node]
     var hooks: Set<Hook> = [.upgradeSystem, .restoreSystem]
+    /// Of those that change nothing.
+    var failingHooks: Set<Hook> = []
     let isPauseRequested = false
     var now = 1000.0 { didSet { oldSide.advance(to: now) } }
     private(set) lazy var oldSide = OldSide(of: self, plan.cman?.generation ?? .corosync)
@@ -207,7 +210,10 @@ final class TwoSidedCluster: UpgradeSite {
     func clock(_ time: Double) -> String { "\(time)" }
     func sleep(_ seconds: Double) { now += seconds }
     func state(ofRun run: String) -> HookRunState { .notStarted }
-    func consult(_ hook: Hook, about: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult] { [] }
+    func consult(_ hook: Hook, about: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult] {
+        about.map { _ in failingHooks.contains(hook) ? .failed("\(hook.rawValue) has failed") : .succeeded(HookOutput())
+        }
+    }
     func load<Record: PlanRecord>() -> Record { records[Record.fileName] as? Record ?? Record() }
     func store<Record: PlanRecord>(_ record: Record) { records[Record.fileName] = record }
     func save(_ step: StepStatus?) throws { if life < 0 { throw Killed() } }
@@ -359,7 +365,8 @@ final class TwoSidedCluster: UpgradeSite {
         case .observeCman: return .cman(oldSide.report(of: node))
         case .readHostSetup: return .hostSetup(hostSetup)
         case .probeByShell(let probes):
-            return .answers(probes.mapValues { ProbeAnswer(node.active.contains($0.rawValue)) })
+            let holds = { $0 == ShellProbe.runsRgmanager ? node.hasRgmanager : node.active.contains($0.rawValue) }
+            return .answers(probes.mapValues { ProbeAnswer(holds($0)) })
         case .probeGroups(let request):
             let results = request.groups.map { group in
                 var result = probe(group.id)
@@ -415,6 +422,7 @@ final class TwoSidedCluster: UpgradeSite {
         report.digests = [UpgradePlan.configurationPath: node.ringFile ?? ""]
         report.addresses = plan.cman?.nodes[node.name]?.addresses ?? []
         report.units[.pacemaker, default: .init()].isInstalled = true
+        report.units[.pacemaker]?.isActive = node.units.contains(.pacemaker)
         guard node.units.contains(.corosync) else { return report }
         var ring = CorosyncState()
         ring.members = (proxied.isEmpty ? new : proxied).map { .init(id: $0.id, votes: UInt32($0.votes)) }

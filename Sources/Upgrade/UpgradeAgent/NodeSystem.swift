@@ -66,7 +66,7 @@ struct NodeSystem {
         }
         let fault = status.flatMap { $0 == 0 ? nil : "exits with \($0)" } ?? "gives no answer"
         let hidesDisks = words[0] == "lvm" && !paths("/etc/lvm/devices/system.devices").isEmpty
-        let hint = hidesDisks ? " (LVM sees only the disks that `vgimportdevices GROUP` has added)" : ""
+        let hint = hidesDisks ? " (LVM sees only the disks that `lvmdevices --adddev DISK` has added)" : ""
         failures.commands.append("`\(Shell.line(words))` \(fault)\(hint)")
     }
 

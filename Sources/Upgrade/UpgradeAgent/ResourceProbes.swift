@@ -81,9 +81,10 @@ struct ResourceProbes {
         return try members.compactMap { resource in
             guard let method = methods[resource.id] else { return nil }
             let script = Self.script(of: resource, method)
-            var result = try script.map(probe(script:)) ?? probe(resource, method)
+            let stopped = request.stoppedStatus(of: script ?? resource["file"])
+            var result = try script.map { try probe(script: $0, stopped: stopped) } ?? probe(resource, method)
             if result.monitor == ProbeResult.notRunning, resource["rgmanager_type"] != nil {
-                try lookBehindWrapper(of: resource, hasRun: depth == .state, into: &result)
+                try lookBehindWrapper(of: resource, hasRun: depth == .state, stopped: stopped, into: &result)
             }
             if depth >= .boot { result.bootStarts = boot.causes(for: resource) }
             result.failedTools = system.takeFailures()
@@ -135,10 +136,16 @@ struct ResourceProbes {
         return methods
     }
 
-    private func probe(script path: String) -> ProbeResult {
+    /// `stopped` is the exit status that the script has on an idle old node.
+    private func probe(script path: String, stopped: Int32?) throws -> ProbeResult {
         // A script that fails exits with 1 or 2 too.
         let lsbStopped: Int32 = 3
-        let answer = system.run(["env", path, "status"], true)
+        var answer = system.run(["env", path, "status"], true)
+        if let stopped, answer?.status == stopped,
+            try ask(ShellProbe(ofResource: ["rgmanager_type": "script", "file": path])?.taking(stopped)) == .no
+        {
+            answer?.status = lsbStopped
+        }
         let monitor = answer.map { $0.status == lsbStopped ? ProbeResult.notRunning : min(abs($0.status), 1) }
         var result = ProbeResult(monitor: monitor, validation: nil, isInstalled: FilePaths.isExecutable(path))
         if let answer, answer.status != 0, answer.status != lsbStopped {
@@ -148,26 +155,35 @@ struct ResourceProbes {
     }
 
     /// The wrapper's monitor knows only what Pacemaker has started, so this asks as on an old node.
-    private func lookBehindWrapper(of resource: ConfiguredResource, hasRun: Bool, into result: inout ProbeResult) throws
-    {
-        guard let command = ShellProbe(ofResource: resource.parameters)?.command(text: resource.id) else { return }
+    private func lookBehindWrapper(
+        of resource: ConfiguredResource,
+        hasRun: Bool,
+        stopped: Int32?,
+        into result: inout ProbeResult
+    ) throws {
         // A script that is missing has started nothing, and the validation names it.
         if !hasRun, resource["rgmanager_type"] == "script", let file = resource["file"],
             system.paths(String(file.prefix { $0 != " " })).isEmpty
         {
             return
         }
+        switch try ask(ShellProbe(ofResource: resource.parameters)?.taking(stopped)) {
+        case .no: break
+        case .yes: if !isKeptActive(resource) { result.monitor = ProbeResult.success }
+        case .unknown(let cause): result.doubt = Secrets.masked(cause)
+        }
+    }
+
+    /// Without a probe, there is nothing to find.
+    private func ask(_ probe: ShellProbe?) throws -> ProbeAnswer {
+        guard let command = probe?.command(text: "a probe") else { return .no }
         // In a file, because the parameters may have passwords.
         let script = "\(NodeScript.library(of: command.libraries))\n\(command.script)\n"
         try SmallFile.replace(scriptPath, with: Array(script.utf8))
         let answer = system.run(["sh", scriptPath], false).map {
             ShellAnswer(status: $0.status, output: $0.output.utf8.dropLast())
         }
-        switch answer?.verdict ?? .absent {
-        case .no: break
-        case .yes: if !isKeptActive(resource) { result.monitor = ProbeResult.success }
-        case .unknown(let cause): result.doubt = Secrets.masked(cause)
-        }
+        return answer?.verdict ?? .absent
     }
 
     /// Whether Pacemaker runs the same share, script or program here for another service.
@@ -247,6 +263,15 @@ struct ResourceProbes {
             validation: nil,
             isInstalled: load != "not-found"
         )
+    }
+}
+
+extension GroupProbe.Group {
+    /// RHEL's /etc/rc.d/init.d is the new system's /etc/init.d.
+    fileprivate func stoppedStatus(of file: String?) -> Int32? {
+        file.flatMap {
+            stoppedStatuses?[$0] ?? stoppedStatuses?[$0.replacing("/etc/init.d/", with: "/etc/rc.d/init.d/")]
+        }
     }
 }
 

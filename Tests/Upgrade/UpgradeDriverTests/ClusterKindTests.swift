@@ -112,7 +112,8 @@ import UpgradeModel
             guard case .query(.probeByShell(let probes)) = request,
                 probes.values.contains(where: { $0.rawValue.hasSuffix(" r0") })
             else { return nil }
-            return .answers(probes.mapValues { ProbeAnswer(isInSync && $0 == StorageProbe.isInSync("r0")) })
+            let good = [StorageProbe.isInSync("r0"), StorageProbe.hasLatestCopy("r0")]
+            return .answers(probes.mapValues { ProbeAnswer(isInSync && good.contains($0)) })
         }
         func roles() -> [Substring] {
             cluster.trace.filter { $0.contains("drbd-clone") }.flatMap {

@@ -83,6 +83,13 @@ import Testing
         let admin = Administrator(size: 2)
         try admin.apply()
         admin.cluster.bans = ["node1"]
+        #expect(try admin.driver().rollBack(nil).gate == .leave && admin.cluster.serviceNode == "node2")
+        admin.cluster.bans = []
+        // The ban now arrives after the last gate before the standby.
+        admin.cluster.stepListener = { [unowned cluster = admin.cluster] step in
+            guard step == .standby else { return }
+            cluster.listener = { [unowned cluster] in if $0.event == .gate { cluster.bans = ["node1"] } }
+        }
         #expect(try admin.driver().rollBack(nil).gate == .stop && admin.cluster.serviceNode == "node2")
     }
 

@@ -22,6 +22,7 @@ final class DualPrimaryDisks {
     var exposesDisk = false
     /// The node on which somebody has run the init script.
     var strayPrimary: String?
+    var disklessNode: String?
 
     init(_ cluster: TwoSidedCluster, startedBy start: Start) {
         self.cluster = cluster
@@ -74,7 +75,8 @@ final class DualPrimaryDisks {
 
     private func holds(_ probe: ShellProbe, on node: TwoSidedCluster.Node) -> Bool {
         switch probe {
-        case StorageProbe.isInSync("r0"): isInSync
+        case StorageProbe.isInSync("r0"): isInSync && disklessNode == nil
+        case StorageProbe.hasLatestCopy("r0"): node.name != disklessNode && (isInSync || isPrimary(node))
         case StorageProbe.isPrimary("r0"): isPrimary(node) || node.name == strayPrimary
         case StorageProbe.exposesDisk("r0"): exposesDisk
         default: false

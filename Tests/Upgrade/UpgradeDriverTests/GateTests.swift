@@ -75,8 +75,10 @@ import UpgradeModel
     func aGateStaysClosedWhenOneCheck(_ course: Course, _ fault: Fault) throws {
         var previous: DriverEvent?
         for (moment, gate) in try course.openings() {
-            // After a trial in service, the node runs nothing that another would have to take over.
-            let isEmpty = gate.gate == .leave && previous?.gate == .trial
+            // After a trial in service, the node runs nothing that another would have to take over. Neither does
+            // one of these rollbacks' nodes, so `DriverTests` has that case.
+            let isRollback = gate.checks?.contains(.othersHealthy) == true
+            let isEmpty = gate.gate == .leave && (previous?.gate == .trial || isRollback)
             previous = gate
             for check in try #require(gate.checks) where course.exercises(check) && !(isEmpty && check == .takeover) {
                 // The last old node cannot return unchanged, so nothing is gained by keeping its system.
@@ -135,7 +137,7 @@ import UpgradeModel
             .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted, .convertedData,
             .devicesKnown, .devicesReleased, .oneOwner, .fsck, .stopKnown, .lockTables,
             .quorumDisk, .quorumServer, .storageReleased, .disksHidden, .oldNodesPresent, .recorded, .prepared,
-            .testStart, .ringAddress, .votesAsDue,
+            .testStart, .ringAddress, .votesAsDue, .oneDisk, .rgmanagerRuns,
         ]
         #expect(
             Set(Check.all).subtracting(covered).subtracting(ofCman) == [

@@ -175,6 +175,14 @@ import Testing
         #expect(history.interruptions[0].cells[3].hasPrefix("unknown"))
     }
 
+    @Test func aNodeThatWronglyHasTheAddressShowsNoOutage() {
+        let owner = PortRound(from: "a", at: 0, [Self.endpoint: .init(.open, isLocal: true)])
+        let stray = PortRound(from: "b", at: 0, [Self.endpoint: .init(.refused, isLocal: true)])
+        for rounds in [[owner, stray], [stray, owner]] {
+            #expect(PortView(of: Self.endpoint, in: rounds).answer == .open)
+        }
+    }
+
     @Test func theOwnersViewDoesNotHideAFirewall() {
         let local = PortRound(from: "a", at: 0, [Self.endpoint: .init(.open, isLocal: true)])
         let remote = PortRound(from: "b", at: 0, [Self.endpoint: .init(.silent)])

@@ -49,7 +49,7 @@ import UpgradeModel
         #expect(admin.cluster.settings[.standby(node: "node1")] == "on")
     }
 
-    @Test(arguments: [ApplicationKind.pgsqlms, .drbd]) func onlyTheBanOfAMarkedCopyExpires(_ kind: ApplicationKind)
+    @Test(arguments: [ApplicationKind.pgsqlms, .drbd]) func theBanOutlastsTheDriver(_ kind: ApplicationKind)
         throws
     {
         let admin = administrator(kind)
@@ -64,7 +64,7 @@ import UpgradeModel
         }
         #expect(try admin.driver { $0.limit = 1 }.apply().reason == .limit && admin.cluster.settings.isEmpty)
         #expect(
-            isMarked == (kind == .pgsqlms) && bans.count > 5 && bans.allSatisfy { ($0.expires == true) == isMarked }
+            isMarked == (kind == .pgsqlms) && !bans.isEmpty && bans.allSatisfy { $0.expires != true }
         )
     }
 

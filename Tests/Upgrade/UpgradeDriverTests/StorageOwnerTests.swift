@@ -1,6 +1,6 @@
-import CmanTools
 import Testing
 
+@testable import CmanTools
 @testable import ModelClusters
 @testable import UpgradeDriver
 
@@ -23,6 +23,8 @@ import Testing
         let cluster = TwoSidedCluster(.cutover, size: 2)
         var remnants: [String: Remnant] = [:]
         var isBlind = false
+        /// Changes what a node sees of the disks.
+        var edit: (String, inout DeviceReport) -> Void = { _, _ in }
         var servers: [Bool: String] = [:]
 
         init(isMeasured: Bool = true) {
@@ -63,8 +65,76 @@ import Testing
                 .init("/dev/sdb", name: $0, isBusy: runs || remnant == .mount)
             }
             report.mappings = ["my-vg", "my--vg--2-root"] + (runs || remnant == .volume ? ["my--vg-data"] : [])
+            report.volumes = query.volumeGroups.map {
+                .init(path: "/dev/sdc", id: "p", group: $0, groupID: "g", isHidden: false)
+            }
+            edit(node.name, &report)
             return .devices(report)
         }
+    }
+
+    enum DiskFault: CaseIterable {
+        case copy, copyOfVolume, namesake, noDisk, noVolume, notInDevicesFile
+
+        var text: String {
+            switch self {
+            case .copy: "the file system of /m on /dev/sdb and /dev/sdz"
+            case .copyOfVolume: "the physical volume p of my-vg on /dev/sdc and /dev/sdz"
+            case .namesake: "a volume group my-vg on /dev/sdc and /dev/sdz"
+            case .noDisk: "has no disk with the file system of /m"
+            case .noVolume: "has no disk with the physical volume p"
+            case .notInDevicesFile: "`lvmdevices --adddev /dev/sdc`"
+            }
+        }
+
+        func apply(to report: inout DeviceReport) {
+            switch self {
+            case .copy: report.fileSystems += report.fileSystems.map { .init("/dev/sdz", name: $0.name, isBusy: false) }
+            case .copyOfVolume, .namesake:
+                guard var twin = report.volumes.first else { return }
+                twin.path = "/dev/sdz"
+                if self == .namesake { (twin.id, twin.groupID) = ("q", "h") }
+                report.volumes.append(twin)
+            case .noDisk: report.fileSystems = []
+            case .noVolume: report.volumes = []
+            case .notInDevicesFile: for index in report.volumes.indices { report.volumes[index].isHidden = true }
+            }
+        }
+    }
+
+    @Test(arguments: DiskFault.allCases, [false, true])
+    func nothingStopsUnlessTheReceiverHasExactlyOneDisk(_ fault: DiskFault, isRollback: Bool) throws {
+        let kernels = Kernels()
+        let cluster = kernels.cluster
+        for _ in 0..<(isRollback ? 2 : 1) { _ = try cluster.driver().apply() }
+        kernels.edit = { node, report in if node == (isRollback ? "n2" : "n1") { fault.apply(to: &report) } }
+        let isAmbiguous = [.copy, .copyOfVolume, .namesake].contains(fault)
+        let driver = isAmbiguous ? careless(cluster) : cluster.driver()
+        let outcome = try isRollback ? driver.rollBack(nil) : driver.apply()
+        #expect(outcome.exitStatus == 1 && outcome.text.contains(fault.text), "\(outcome.text)")
+        #expect(cluster.active(onNew: isRollback).contains("db"))
+    }
+
+    @Test func aResumedHandoverLooksForCopiesAgain() throws {
+        let kernels = Kernels()
+        let cluster = kernels.cluster
+        _ = try cluster.driver().apply()
+        cluster.onEntry = { [unowned cluster] in if $0.step == .removeService, $0.state == .done { cluster.life = 0 } }
+        #expect(throws: TwoSidedCluster.Killed.self) { try cluster.driver().apply() }
+        (cluster.life, cluster.onEntry) = (.max, { _ in })
+        kernels.edit = { node, report in if node == "n1" { DiskFault.copy.apply(to: &report) } }
+        #expect(try careless(cluster).apply().seen.map(\.check) == [.oneDisk])
+        #expect(cluster["n2"].active.contains("db") && cluster.started.isEmpty)
+    }
+
+    @Test func aNodeWithACopyDoesNotJoin() throws {
+        let kernels = Kernels()
+        let cluster = kernels.cluster
+        for _ in 0..<2 { _ = try cluster.driver().apply() }
+        kernels.edit = { node, report in if node == "n2" { DiskFault.copy.apply(to: &report) } }
+        #expect(
+            try cluster.driver(passing: true).apply().seen.map(\.check) == [.oneDisk] && cluster["n2"].units.isEmpty
+        )
     }
 
     private func careless(_ cluster: TwoSidedCluster) -> Driver {
@@ -121,6 +191,19 @@ import Testing
             return .cman(report)
         }
         #expect(try cluster.driver().apply().seen.map(\.check) == [.published] && !cluster.started.contains("web"))
+    }
+
+    @Test func aBrokenClustatIsNoInterruption() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 2)
+        _ = try cluster.driver().apply()
+        cluster.interceptor = { [unowned cluster] node, request in
+            guard case .query(.observeCman) = request else { return nil }
+            var report = cluster.oldSide.report(of: node)
+            (report.services, report.clustatFailure) = (nil, "Timed out")
+            return .cman(report)
+        }
+        let outcome = try cluster.driver().apply()
+        #expect(outcome.exitStatus == 1 && outcome.interruptions.allSatisfy { $0.end != nil }, "\(outcome.text)")
     }
 
     @Test func aBusyFileSystemBesideGFS2OnlyDelaysTheHandover() throws {

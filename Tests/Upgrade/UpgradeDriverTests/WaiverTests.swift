@@ -75,6 +75,18 @@ import Testing
         #expect(try admin.type("apply plan --accept lost-node:node1").outcome == .finished)
     }
 
+    @Test func namesItsFindingInWordsAndKeepsTheFormerName() throws {
+        let text = "web is not valid (no such user): correct the system"
+        let waiver = try #require(Obstacle(.resource, node: "n1", text).offering(.validation).waiver)
+        #expect(waiver.text == "validation:web-is-not-valid-no-such-user@n1")
+        let former = try #require(Waiver(parsing: "validation:4c313914@n1"))
+        #expect(
+            Waivers([former]).covers(waiver) && !Waivers([former]).covers(Waiver(.validation, saying: "db", on: "n1"))
+        )
+        let long = String(repeating: "word ", count: 30)
+        #expect(Waiver(.data, saying: "\(long)one") != Waiver(.data, saying: "\(long)two"))
+    }
+
     @Test func readsWhatItWrites() {
         let pieces = ["", ":", "@", "data", "fencing", "consent", " ", "\u{301}", "\n"]
         for text in pieces.flatMap({ first in pieces.flatMap { second in pieces.map { first + second + $0 } } }) {

@@ -40,7 +40,7 @@ import UpgradeDriver
             ("<drbd name='d' resource='r'/>", "debian-11", .critical, "needs 2.1"),
             (script, "sles-16", .notice, "SLES 16"), (script, "rhel-9", .warning, "initscripts"),
             (xfs + script, "rhel-8", .warning, "SELinux"), (xfs + script, "debian-13", .passed, "Debian 13"),
-            ("<lvm name='v' vg_name='v'/>", "rhel-9", .warning, "vgimportdevices"),
+            ("<lvm name='v' vg_name='v'/>", "rhel-9", .warning, "lvmdevices --adddev"),
             (gfs2, nil, .warning, "would not work on RHEL 10;"), ("", "fedora-44", .notice, "not in the table"),
         ] as [(String, String?, Finding.Severity, String)]
     )

@@ -37,6 +37,7 @@ import UpgradeDriver
             yes: "UpToDate/UpToDate",
             no: "UpToDate/UpToDate\nOutdated/DUnknown"
         ),
+        Question(call: "has_latest_copy r0", tool: "drbdadm", yes: "UpToDate/Diskless", no: "Diskless/UpToDate"),
         Question(
             call: "process_runs 'tnslsnr A *'",
             tool: "ps",
@@ -67,6 +68,18 @@ import UpgradeDriver
         #expect(broken.allSatisfy { $0.cause?.hasPrefix("`\(question.tool) ") == true })
         let missing = try shell.ask([command.with("PATH=/nowhere")])[0].verdict
         #expect(missing.cause?.hasPrefix("\(question.tool) is not installed, and comes with the package ") == true)
+    }
+
+    @Test(arguments: [
+        ("echo is stopped; exit 1", true), ("cat /no/pid; exit 1", true), ("exit 3", true), ("exit 2", false),
+        ("sh -c '. /no/functions'; exit 1", false), ("no_such_program; exit 1", false),
+    ])
+    func aLearntStatusMeansStoppedUnlessTheScriptHasFailed(body: String, isStopped: Bool) throws {
+        let folder = try TemporaryFolder()
+        _ = try folder.writeScript("app", body)
+        let probe = try #require(ShellProbe(ofResource: ["rgmanager_type": "script", "file": "\(folder.path)/app"]))
+        let answers = try shell.ask([probe, probe.taking(1)].map { $0.command(text: "") }).map(\.verdict)
+        #expect((answers[0] == .no) == (body == "exit 3") && (answers[1] == .no) == isStopped && answers[1] != .yes)
     }
 
     @Test func anAddressIsComparedByItsValue() {

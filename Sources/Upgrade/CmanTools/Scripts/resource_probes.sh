@@ -2,20 +2,38 @@
 # shellcheck disable=SC2154 # common.sh sets the other variables.
 # Whether a resource of rgmanager is active. `ShellProbe` chooses the function.
 
-# Usage: script_runs FILE NAME SERVICE. Only 3 means stopped: a script that fails exits with 1 or 2 too.
+# An error of the shell or of Python shows that a script has failed. `kill` only complains about an old pid file.
+shows_crash() {
+    case $* in
+        *kill:*) return 1 ;;
+        *': line '[0-9]*': '* | *': '[0-9]*': '* | Traceback*) ;;
+        *) return 1 ;;
+    esac
+}
+
+# Usage: script_runs FILE NAME SERVICE [STATUS]. A script that fails exits with 1 or 2 too, so only 3 means stopped, and
+# the STATUS that `plan` has learnt.
 script_runs() {
+    local stopped="$4"
     export OCF_RESKEY_file="$1" OCF_RESKEY_name="$2" OCF_RESKEY_service_name="$3"
     # rgmanager's script.sh lets the file have arguments.
     # shellcheck disable=SC2086
     if [ -e "$1" ]; then set -- "$1"; else set -- $1; fi
     [ -e "$1" ] || need "$1"
-    "$@" status > /dev/null 2>&1
+    if [ -z "$stopped" ]; then "$@" status > /dev/null 2>&1; else output=$("$@" status 2>&1); fi
     status=$?
     case $status in
         0) answer yes ;;
         3) answer no ;;
+        "$stopped") any_line shows_crash || answer no ;;
     esac
-    unknown "\`$1 status\` exits with $status"
+    unknown "\`$1 status\` exits with $status${line:+: $line}"
+}
+
+# Its daemon is clurgmgrd before RHEL 6.
+runs_rgmanager() {
+    find_processes rgmanager && answer yes
+    runs clurgmgrd
 }
 
 # The process of $1.pid, or of a pid file in the directory $1.

@@ -124,6 +124,17 @@ is_in_sync() {
     answer yes
 }
 
+shows_bad_disk() { shows_disk_state "$@" && [ "${1%/*}" != UpToDate ]; }
+
+# DRBD forgets the state of a peer that it has lost, unless that peer cannot become a primary. So only the role then
+# shows who has written last.
+has_latest_copy() {
+    read_disk_states "$1"
+    any_line shows_bad_disk && answer no
+    contains /DUnknown || answer yes
+    is_primary "$1"
+}
+
 is_resynchronising() {
     read_disk_states "$1"
     contains Inconsistent && answer yes

@@ -143,7 +143,7 @@ package struct TargetChecks {
             .devicesFile,
             if: hasVolumes || has("LVM-activate", "LVM"),
             "hides from LVM each disk that was absent during the installation",
-            remedy: "run `vgimportdevices GROUP` for each shared volume group on each new system"
+            remedy: "run `lvmdevices --adddev DISK` for each shared physical volume on each new system"
         )
         add(
             .enforcesSELinux,

@@ -4,6 +4,10 @@ import Reporting
 package struct Waiver: Codable, Sendable, Hashable {
     package let check: Check
     package let finding: String?
+    /// The checksum by which releases up to 0.5.0 named the finding. Their plans, and scripts, still have it.
+    private var formerFinding: String?
+
+    private static let longestName = 12
 
     package init(_ check: Check, of finding: String? = nil) {
         self.check = check
@@ -11,19 +15,35 @@ package struct Waiver: Codable, Sendable, Hashable {
     }
 
     /// For a finding that only its words identify. Digits in parentheses are left out, because a tool's message there
-    /// may have the time or a process id.
-    package init(_ check: Check, saying text: String, on node: String? = nil) {
-        // FNV-1a, because Swift's own hashes differ between runs.
-        let prime: UInt32 = 16_777_619
-        var digest: UInt32 = 2_166_136_261
+    /// may have the time or a process id. `fact` replaces `text` in the name, which a checksum completes if it is long.
+    package init(_ check: Check, saying text: String, fact: String? = nil, on node: String? = nil) {
+        let place = node.map { "@\($0)" } ?? ""
+        let stable = Self.withoutPassingDigits(fact ?? text)
+        let words = stable.split { !$0.isLetter && !$0.isNumber && !"._/".contains($0) }.map(String.init)
+        let name = words.count > Self.longestName ? words.prefix(Self.longestName) + [Self.checksum(stable)] : words
+        self.init(check, of: (name.isEmpty ? Self.checksum(stable) : name.joined(separator: "-")) + place)
+        formerFinding = Self.checksum(Self.withoutPassingDigits(text)) + place
+    }
+
+    private static func withoutPassingDigits(_ text: String) -> String {
         var depth = 0
-        for character in text {
-            if character == "(" { depth += 1 }
-            if character == ")" { depth -= 1 }
-            if depth > 0, character.isNumber { continue }
-            for byte in character.utf8 { digest = (digest ^ UInt32(byte)) &* prime }
+        return text.filter { character in
+            depth += character == "(" ? 1 : character == ")" ? -1 : 0
+            return depth <= 0 || !character.isNumber
         }
-        self.init(check, of: String(digest, radix: 16) + (node.map { "@\($0)" } ?? ""))
+    }
+
+    /// FNV-1a, because Swift's own hashes differ between runs.
+    private static func checksum(_ text: String) -> String {
+        String(text.utf8.reduce(2_166_136_261 as UInt32) { ($0 ^ UInt32($1)) &* 16_777_619 }, radix: 16)
+    }
+
+    package static func == (left: Waiver, right: Waiver) -> Bool { left.text == right.text }
+    package func hash(into hasher: inout Hasher) { hasher.combine(text) }
+
+    /// Whether the administrator means this one with `given`.
+    func isNamed(by given: Waiver) -> Bool {
+        given.check == check && [nil, finding, formerFinding].contains(given.finding)
     }
 
     /// Nil unless `text` names a check that may be waived. An empty finding must not stand for all.
@@ -63,10 +83,10 @@ package struct Waivers: Codable, Sendable, ExpressibleByArrayLiteral {
 
     /// Whether all findings of `check` are waived.
     package func contains(_ check: Check) -> Bool { all.contains(Waiver(check)) }
-    package func covers(_ waiver: Waiver) -> Bool { contains(waiver.check) || all.contains(waiver) }
+    package func covers(_ waiver: Waiver) -> Bool { all.contains(where: waiver.isNamed) }
 
-    func covers(_ obstacle: Obstacle) -> Bool {
-        obstacle.check.map(contains) == true || obstacle.waiver.map(all.contains) == true
+    package func covers(_ obstacle: Obstacle) -> Bool {
+        obstacle.check.map(contains) == true || obstacle.waiver.map(covers) == true
     }
 
     /// Whether nothing that `check` could find would count.
@@ -91,8 +111,16 @@ extension Obstacle {
     /// Advises the waiver of this finding alone, so its node must be set. A check that offers one has to go on looking
     /// after it, or the waiver would hide further findings.
     func offering(_ check: Check, of finding: String? = nil, _ lead: String = "; to override this, pass") -> Obstacle {
-        let waiver = finding.map { Waiver(check, of: $0) } ?? Waiver(check, saying: text, on: node)
-        var obstacle = found(by: check)
+        // The remedy follows the last colon.
+        let fact = text.ranges(of: ": ").last.map { String(text[..<$0.lowerBound]) }
+        return offering(
+            finding.map { Waiver(check, of: $0) } ?? Waiver(check, saying: text, fact: fact, on: node),
+            lead
+        )
+    }
+
+    func offering(_ waiver: Waiver, _ lead: String = "; to override this, pass") -> Obstacle {
+        var obstacle = found(by: waiver.check)
         obstacle.waiver = waiver
         obstacle.text += "\(lead) \(waiver.option)"
         return obstacle
@@ -125,9 +153,10 @@ extension Driver {
         try remember(entry)
     }
 
-    var notesOnWaivers: [String] {
+    func notesOnWaivers(before end: Double = .infinity) -> [String] {
         let used = Set(progress.waivers.filter { $0.finding != nil }.map(\.waiver))
-        return progress.waivers.filter { $0.finding != nil || !used.contains($0.waiver) }.map { record in
+        return progress.waivers.filter { $0.time < end && ($0.finding != nil || !used.contains($0.waiver)) }.map {
+            record in
             if record.finding == nil, record.waiver.finding != nil,
                 !Self.waivedOutsideGates.contains(record.waiver.check)
             {

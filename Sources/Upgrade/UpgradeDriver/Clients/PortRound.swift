@@ -83,14 +83,15 @@ public struct PortRound: Codable, Sendable, Equatable {
 package struct PortView: Sendable {
     /// The best answer that a node without the address has got.
     package private(set) var remote: (node: String, answer: PortRound.Answer)?
-    /// The answer that the node with the address has got.
+    /// The best answer that a node with the address has got.
     package private(set) var local: PortRound.Answer?
 
     package init(of endpoint: Endpoint, in rounds: some Sequence<PortRound>) {
         for round in rounds {
             guard let result = round.results[endpoint] else { continue }
             if result.isLocal {
-                local = result.answer
+                // A new system may wrongly have the address too.
+                if local?.connects != true { local = result.answer }
             } else if remote?.answer.connects != true {
                 remote = (round.node, result.answer)
             }

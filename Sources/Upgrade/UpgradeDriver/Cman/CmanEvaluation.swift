@@ -40,6 +40,19 @@ extension GateEvaluation {
     /// At the last gate of its visit, a node belongs to a side again.
     private var returned: [UpgradePlan.Node] { gate.name == .next ? [gate.node].compactMap(\.self) : [] }
 
+    /// The nodes that `healthy` is asked about. A side that runs nothing has nothing to hand over.
+    var hookSubjects: [UpgradePlan.Node] {
+        get throws {
+            guard let node = gate.node else { return try handover.owners }
+            let state = try sides.state
+            guard gate.name != .next else { return [node] }
+            guard gate.isForRollback else { return state.journal.fencedNodes.contains(node.name) ? [] : [node] }
+            let isInService =
+                state.progress.upgraded.contains(node.name) && snapshot.survey[node.name]?[.pacemaker].isActive == true
+            return isInService ? [node] : []
+        }
+    }
+
     func oldSideFaults() throws -> [Obstacle] {
         let faults = try sides.cmanHealth(of: oldSide)
         // A gate asks its probes only after the other checks, and a double mount must be recorded while it lasts.
@@ -92,6 +105,17 @@ extension GateEvaluation {
         guard !options.passesPointOfNoReturn, try !sides.state.isPastPointOfNoReturn else { return [] }
         let text = "is the last node with cman: pass --past-point-of-no-return"
         return [Obstacle(.pointOfNoReturn, node: try node.name, text).final]
+    }
+
+    /// The nodes that stay when the gate's node leaves, or the old side when services return.
+    func outdatedCopies() throws -> [Obstacle] {
+        let state = try sides.state
+        let replicas = try handovers.flatMap { state.storage(of: $0).replicas }
+        guard let node = gate.node else { return try sharedStorage.staleCopies(of: replicas, on: state.oldNodes) }
+        // A new system that has never had a corosync.conf has not been a primary.
+        guard !gate.isForRollback || state.journal.stagedNodes.contains(node.name) else { return [] }
+        let others = (state.oldNodes + state.newNodes).filter { $0 != node }
+        return try sharedStorage.staleCopies(of: replicas.filter { $0.nodes.contains(node.name) }, on: others)
     }
 
     func replicaLag() throws -> [Obstacle] {

@@ -95,7 +95,9 @@ extension CmanMethod: MethodObservation {
     // MARK: Interruptions
 
     func follow(_ snapshot: ClusterSnapshot) {
-        let enabled = state.enabledServices.subtracting(unaskedServices(in: snapshot))
+        // A manager that gives no answer has not stopped anything.
+        let unknown = missingServices(in: snapshot, excluding: [], expendable: []).filter { $0.state == .unknown }
+        let enabled = state.enabledServices.subtracting(unaskedServices(in: snapshot)).subtracting(unknown.map(\.name))
         history.noteHosts(in: sides(of: snapshot))
         history.observe(cman.services.filter { enabled.contains($0.name) }, in: sides(of: snapshot), at: site.now)
     }
@@ -118,14 +120,12 @@ extension CmanMethod: MethodObservation {
 }
 
 extension Driver {
-    /// For `plan`: why the services of a cman cluster could not be moved now.
+    /// For `plan`: why the services of a cman cluster could not be moved now, including what has been waived.
     package func cmanObstacles() -> [Obstacle] {
         guard let sides = surveyCluster().cman else { return [] }
         let faults = sides.cmanHealth(of: plan.nodes) + plan.nodes.flatMap(sides.margin)
         guard faults.isEmpty else { return faults }
-        return HandoverChecks(snapshot: sides, site: site, services: sides.state.oldServices).disagreements().filter {
-            !options.accepted.covers($0)
-        }
+        return HandoverChecks(snapshot: sides, site: site, services: sides.state.oldServices).disagreements()
             + StorageChecks(snapshot: sides, site: site).lag(of: sides.state.cman.replicas, on: plan.nodes)
     }
 

@@ -63,6 +63,8 @@ package struct CmanPlan: Codable, Sendable {
         package var hiddenVolumes: [String]?
         /// The service that it depends on; nil in a plan of release f686aca too.
         package var prerequisite: String?
+        /// By the file of a script, the exit status other than 3 that `plan` has seen it give on the idle nodes.
+        package var stoppedStatuses: [String: Int32]?
 
         package init(name: String, group: String) {
             self.name = name

@@ -100,6 +100,12 @@ struct CmanState {
             + (cman.replicas.isEmpty ? [] : [.disksHidden]) + prepared
     }
 
+    var oneOwner: [Check] { handoversWithStorage.isEmpty ? [] : [.oneOwner] }
+
+    func oldNodesPresent(for index: Int) -> [Check] { storage(of: index).hasLocks ? [.oldNodesPresent] : [] }
+    func consent(to node: UpgradePlan.Node) -> [Check] { isLastWithCman(node) ? [.consentToLastCman] : [] }
+    func recorded(of node: UpgradePlan.Node) -> [Check] { journal.fencedNodes.contains(node.name) ? [] : recorded }
+
     /// rgmanager stops a service at its next status check if a volume has lost its tag.
     var tags: [Check] { oldServices.contains { !$0.taggedVolumes.isEmpty } ? [.tags] : [] }
 

@@ -8,15 +8,10 @@ struct CmanVisit {
     var steps: [Step] {
         let purpose = visit.purpose
         let isUpgrade = purpose == .upgrade
-        var checks: [Check] =
-            [.cmanHealthy, .bothSidesHealthy, .clusterConf] + state.baseline + [.marginOfBothSides]
-        checks += consent + state.tags + state.replication + fencing
-        if visit.hooks.contains(.healthy), !isFenced { checks.append(.applicationOnOldNode) }
-        checks += recorded
         let begin = Step(
             .begin,
             "\(purpose.rawValue) begins",
-            gates: [gate(.leave, isUpgrade ? checks : [.cmanAnswers, .clusterConf])],
+            gates: [gate(.leave, visit.moveGates.canSpare(node))],
             first: isUpgrade ? [.checkDeadline] : []
         )
         var steps =
@@ -60,11 +55,17 @@ struct CmanVisit {
             + shell(.stop(own.scripts, state.cman.generation, lowersQuorum: isCutover))
             + shell(.write(disarmed, path: NodePaths.clusterConf))
         let health: [Check] = [.shellAnswers, .cmanHealthy, .newSideHealthy] + state.baseline
+        // Once its services move, DRBD may stop with them, and the hook may be unable to succeed.
+        let started = [UpgradeStep.relocate, .stop].filter { state.progress.visit?.hasStarted($0) == true }
+        let data =
+            started.isEmpty
+            ? visit.moveGates.keepsData(without: node) : started == [.relocate] ? state.latestCopies : []
         // Only now are the files of its services at rest.
-        let spared = gate(.stop, health + [.servicesRelocated, .marginOfBothSides] + consent + recorded)
+        let rest = state.consent(to: node) + data + state.recorded(of: node)
+        let spared = gate(.stop, health + [.servicesRelocated, .marginOfBothSides] + rest)
         var steps = [Step(.stop, gates: [spared], actions: isFenced ? [] : stop)]
         if !relocations.isEmpty, !isFenced {
-            let gates = [gate(.leave, [.shellAnswers, .cmanHealthy])]
+            let gates = [gate(.leave, [.shellAnswers, .cmanHealthy] + data)]
             steps.insert(Step(.relocate, gates: gates, actions: relocations, completedBy: [.done(.stop)]), at: 0)
         }
         guard isCutover, node != state.plan.nodes.last else { return steps }
@@ -100,7 +101,8 @@ struct CmanVisit {
         let start =
             (isRestart ? send(installation) : []) + addressing + reconfiguringRing(files) + send(.start([.corosync]))
         // Until corosync runs, the administrator can still reboot the node without harm.
-        let starts: [Check] = state.journal.released.isEmpty ? [] : [.testStartBeforeJoin]
+        var starts: [Check] = state.journal.released.isEmpty ? [] : [.testStartBeforeJoin]
+        if state.journal.released.contains(where: state.hasStorage) { starts.insert(.disksReadyToJoin, at: 0) }
         let harmless = gate(.corosync, [.systemOfItsSide, .newSideHealthy] + starts + [.fitToJoin] + fencing)
         var steps = [Step(.startCorosync, gates: [harmless], actions: start)]
         if let host = state.bridgeHost(of: node) { steps.append(Step(.startBridge, actions: starting(host))) }
@@ -129,7 +131,8 @@ struct CmanVisit {
 
     private var leavingRing: [Step] {
         guard state.journal.stagedNodes.contains(node.name) else { return [] }
-        let spared = [gate(.stop, [.newSideHealthy, .marginOfBothSides, .bridgeSpared])]
+        let data = state.progress.visit?.hasStarted(.stop) == true ? [] : visit.moveGates.keepsData(without: node)
+        let spared = [gate(.stop, [.newSideHealthy, .marginOfBothSides, .bridgeSpared] + data)]
         var steps: [Step] = []
         if let host = state.bridgeHost(of: node) {
             let handover = position == 0 ? [] : send(.cman(.handBridgeOver)).when(.hasActiveBridge(node.name))
@@ -189,15 +192,14 @@ struct CmanVisit {
     private var settle: Step {
         let ring: Check = visit.purpose == .upgrade ? .bothSidesHealthy : .newSideHealthy
         let resumed: [Check] = state.services(awaiting: node, visit.purpose).isEmpty ? [] : [.resumed]
-        var settled = gate(.next, [.cmanHealthy, ring] + resumed + state.baseline + state.tags + state.replication)
+        let data = state.tags + state.replication + visit.moveGates.hook
+        var settled = gate(.next, [.cmanHealthy, ring] + resumed + state.baseline + data)
         settled.duration = .settle
         return visit.repeated(Step(.settle, gates: [settled]))
     }
 
     /// The first node has no CIB before it has joined, and no service before a handover.
     private var fencing: [Check] { position > 0 ? [.newSideFences] : [] }
-    private var recorded: [Check] { isFenced ? [] : state.recorded }
-    private var consent: [Check] { state.isLastWithCman(node) ? [.consentToLastCman] : [] }
 
     private func gate(_ name: Gate, _ checks: [Check]) -> GateDefinition {
         GateDefinition(name, checks, subject: .node(node, visit.purpose))
@@ -230,10 +232,7 @@ struct CmanVisit {
 
     private func systemStep(_ id: UpgradeStep, _ hook: Hook) -> Step {
         var step = visit.systemStep(id, hook)
-        // Until its system is replaced, the node is the quickest way to regain quorum or a service.
-        step.gates = [
-            gate(.stop, [.outOfBothSides]), gate(.system, [.cmanAnswers, .newSideHealthy] + state.baseline),
-        ]
+        step.gates = [gate(.stop, [.outOfBothSides]), gate(.system, visit.moveGates.canErase)]
         return step
     }
 }

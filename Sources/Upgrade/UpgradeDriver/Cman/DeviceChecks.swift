@@ -89,8 +89,8 @@ struct DeviceChecks {
                 Self.blindSpot("no UUID is known for \($0) of \(service.name)", at: $0)
             }
         }
-        let idle = handovers.filter { owner(of: $0) == .old }
-        let reports = ask(measured.deviceQuery(for: idle), on: (state.oldNodes + state.newNodes).map(\.name))
+        let idle = handovers.filter { owner(of: $0) != nil }
+        let reports = ask(measured.diskQuery(for: idle), on: (state.oldNodes + state.newNodes).map(\.name))
         for answer in reports {
             faults += [answer].obstacles { report in
                 let local = services.filter { owners[$0.name] == answer.node }
@@ -108,8 +108,28 @@ struct DeviceChecks {
                     }
             }
         }
-        return faults.contains(where: \.isMissingAnswer)
-            ? faults : faults + idle.flatMap { unreachableTables(of: $0, reports) }
+        guard !faults.contains(where: \.isMissingAnswer) else { return faults }
+        return faults
+            + idle.flatMap { index in
+                let disks = DiskChecks(state: measured, index: index, reports: reports.byNode)
+                // At `plan`, the receivers are still old nodes.
+                let early = Array(state.plan.order.prefix(state.cman.handovers[index].position))
+                let receivers = state.nodes(of: owner(of: index) == .old ? .new : .old).map(\.name)
+                let needsTools = state.storage(of: index).lockTables?.isEmpty == false
+                let tools = needsTools ? StorageChecks(snapshot: snapshot, site: site).missingTableTools() : []
+                return disks.copies + disks.gaps(on: receivers.isEmpty ? early : receivers) + tools
+            }
+    }
+
+    /// For nodes that can get the storage while no other node has to answer.
+    func unfitDisks(of handovers: [Int], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
+        let names = nodes.map(\.name)
+        let reports = ask(state.diskQuery(for: handovers), on: names)
+        return reports.obstacles { _ in [] }
+            + handovers.flatMap { index in
+                let disks = DiskChecks(state: state, index: index, reports: reports.byNode)
+                return disks.copies + disks.gaps(on: names)
+            }
     }
 
     /// The file systems of the running services, which may have changed or been stopped at `plan`.
@@ -201,25 +221,6 @@ struct DeviceChecks {
         }
     }
 
-    /// Each side must be able to write them. It can read neither clustered volumes nor DRBD before it has them.
-    private func unreachableTables(of index: Int, _ reports: Reports) -> [Obstacle] {
-        let storage = state.storage(of: index)
-        guard let tables = storage.lockTables, !tables.isEmpty else { return [] }
-        let early = state.plan.order.prefix(state.cman.handovers[index].position)
-        let sides = [true, false].map { isNew in reports.filter { early.contains($0.node) == isNew } }
-        let plain = tables.filter { $0.volume == nil && !$0.device.hasPrefix("/dev/drbd") }
-        let missing = plain.flatMap { table in
-            let blind = sides.filter { side in
-                !side.isEmpty && !side.contains { (try? $0.result.get())?.gfs2.map(\.name).contains(table.old) == true }
-            }
-            let text = "has no disk with the lock table \(table.old): connect or activate it"
-            return blind.map { Obstacle(.resource, node: $0[0].node, text).lasting(HandoverChecks.lag) }
-        }
-        return (missing + StorageChecks(snapshot: snapshot, site: site).missingTableTools()).map {
-            $0.found(by: .lockTables)
-        }
-    }
-
     // MARK: Helpers
 
     private static func blindSpot(_ cause: String, at mount: String) -> Obstacle {
@@ -236,5 +237,11 @@ struct DeviceChecks {
 
     private func ask(_ query: DeviceQuery, on nodes: [String]) -> Reports {
         query.isEmpty ? [] : site.ask(.readDevices(query), on: nodes, for: \.asDevices)
+    }
+}
+
+extension [NodeAnswer<DeviceReport>] {
+    fileprivate var byNode: [String: DeviceReport] {
+        reduce(into: [:]) { $0[$1.node] = try? $1.result.get() }
     }
 }

@@ -3,7 +3,8 @@ extension Check {
     static let ofHandovers: [Check] = [
         .validation, .inactive, .testStart, .tags, .data, .stoppedByRgmanager, .stopKnown, .mounted, .monitored,
         .convertedData,
-        .stoppedByPacemaker, .startedByRgmanager, .devicesKnown, .lockTables, .devicesReleased, .oneOwner, .fsck,
+        .stoppedByPacemaker, .startedByRgmanager, .devicesKnown, .oneDisk, .lockTables, .devicesReleased, .oneOwner,
+        .fsck,
         .storageReleased, .oldNodesPresent, .disksHidden,
     ]
 
@@ -32,6 +33,10 @@ extension Check {
     static let fitToTakeOver = validation.variant(parts: [
         .stoppedByRgmanager, .stopKnown, .inactive, .data, .firewall, .devicesKnown,
     ]) { try $0.handover.disagreements() + $0.handover.invalidOnNewNodes() }
+
+    static let stillFitToTakeOver = validation.variant(parts: fitToTakeOver.parts) {
+        try $0.handover.invalidOnNewNodes()
+    }
 
     package static let testStart = Check(
         "test-start",
@@ -139,8 +144,24 @@ extension Check {
         risk: "Can destroy data: no kernel confirms which disk has the file system, and that only one node has it "
             + "mounted.",
         phase: .probe,
-        parts: [.oneOwner, .lockTables]
+        parts: [.oneOwner, .oneDisk, .lockTables]
     ) { try $0.devices.blindSpots(of: $0.handovers) }
+
+    static let oneDisk = Check(
+        "one-disk",
+        requires: "no node finds a file system or a volume group of the services on two disks",
+        remedy: "Set multipath up, or unmap the copy",
+        phase: .probe
+    )
+
+    /// Once the services have stopped, the side that has given them up has no say.
+    static func disksReady(on side: ClusterSide) -> Check {
+        oneDisk.variant { try $0.devices.unfitDisks(of: [$0.stageIndex], on: $0.sides.state.nodes(of: side)) }
+    }
+
+    static let disksReadyToJoin = oneDisk.variant {
+        try $0.devices.unfitDisks(of: $0.sides.state.journal.released.sorted(), on: [$0.node])
+    }
 
     package static let lockTables = Check(
         "lock-tables",
@@ -199,6 +220,8 @@ extension Check {
     ) { try $0.sharedStorage.exposedDisks(on: $0.node) }
 
     static let replicasInSync = replication.variant { try $0.replicaLag() }
+
+    static let latestCopiesStay = replication.variant { try $0.outdatedCopies() }
 
     static let promoted = mounted.variant {
         try $0.sharedStorage.secondaries(of: $0.sides.state.cman.dualPrimaries, on: $0.newSide)

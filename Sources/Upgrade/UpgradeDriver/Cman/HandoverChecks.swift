@@ -33,6 +33,18 @@ struct HandoverChecks {
         return restarted.isEmpty ? probeOldNodes(for: services) { _, _ in false } : restarted
     }
 
+    /// Without a service in cluster.conf, `clustat` does not show whether rgmanager runs.
+    func stoppedManagers() -> [Obstacle] {
+        let nodes = state.oldNodes.filter { node in services.contains { $0.nodes.contains(node.name) } }
+        let query = NodeQuery.probeByShell(["rgmanager": .runsRgmanager])
+        return site.ask(query, on: nodes.map(\.name), for: \.asAnswers).obstacles { results in
+            let answer = results["rgmanager"] ?? .absent
+            let fault = answer.cause.map { "is not known to run (\($0))" } ?? "does not run"
+            let obstacle = Obstacle(.cman, "rgmanager \(fault): run `/etc/init.d/rgmanager start`")
+            return answer == .yes ? [] : [obstacle.lasting(Self.lag)]
+        }
+    }
+
     func notStartedByRgmanager() -> [Obstacle] {
         let names = state.enabledServices
         let stopped = services.filter {
@@ -155,7 +167,8 @@ struct HandoverChecks {
         }
         guard found.isEmpty else { return found }
         return services.flatMap { service in
-            let query = NodeQuery.probeGroups(GroupProbe([.init(service.group)], .state))
+            let group = SystemChecks(snapshot: snapshot, site: site, accepted: []).group(of: service, with: nil)
+            let query = NodeQuery.probeGroups(GroupProbe([group], .state))
             return site.ask(query, on: newNodes(for: service), for: \.asProbes).flatMap { answer in
                 [answer].obstacles { results in
                     service.resources.compactMap { Self.remains(of: $0, in: service, results[$0], on: answer.node) }
@@ -189,12 +202,14 @@ struct HandoverChecks {
             return Obstacle(.resource, "\(resource) is still active: stop it by hand").lasting(lag)
         }
         let text = "\(resource) may still be active, because its probe fails\(result?.quotedReason ?? ""): repair that"
-        return Obstacle(.resource, text).lasting(lag).offering(
+        let answer = "\(result?.monitor ?? -1) \(result?.reason ?? "")"
+        let waiver = Waiver(
             .stopKnown,
-            of: Waiver(.stopKnown, saying: "\(resource) \(result?.monitor ?? -1) \(result?.reason ?? "")", on: node)
-                .finding,
-            ", or make sure that it has stopped and pass"
+            saying: "\(resource) \(answer)",
+            fact: "\(resource) answers \(answer)",
+            on: node
         )
+        return Obstacle(.resource, text).lasting(lag).offering(waiver, ", or make sure that it has stopped and pass")
     }
 
     func has(_ port: PortState) -> Bool { services.contains { $0.name == port.address.service } }
@@ -257,17 +272,16 @@ struct HandoverChecks {
             let remedy = "repair its tool, or let its script's `status` exit with 3 once it has stopped"
             // A script says "stopped" in the same way on each node. Any other answer is another finding, and so is the
             // same answer while its service runs.
-            let finding = Waiver(.stopKnown, saying: "\(subject) \(expected == .yes) \(cause)").finding
+            let runs = expected == .yes
+            let fact = "\(resource) \(runs ? "running" : "stopped") \(cause)"
+            let waiver = Waiver(.stopKnown, saying: "\(subject) \(runs) \(cause)", fact: fact)
             return Obstacle(.resource, "\(fault) (\(cause)): \(remedy)").lasting(Self.lag)
-                .offering(
-                    .stopKnown,
-                    of: finding,
-                    expected == .yes ? "; to override this, pass" : "; to take that for stopped, pass"
-                )
+                .offering(waiver, runs ? "; to override this, pass" : "; to take that for stopped, pass")
         }
+        let ifIdle = service.probes[resource]?.isOfScript == true ? "; if it is not, let its `status` exit with 3" : ""
         let text =
             answer == .yes
-            ? "is active, although rgmanager does not run it there: stop it by hand"
+            ? "is active, although rgmanager does not run it there: stop it by hand\(ifIdle)"
             : "is not active, although rgmanager runs it there: check the service"
         var obstacle = Obstacle(.resource, "\(subject) \(text)").lasting(Self.lag).found(by: .stoppedByRgmanager)
         // rgmanager may have begun a start since the survey.

@@ -10,25 +10,18 @@ struct HandoverProcedure {
 
     /// The remaining steps towards Pacemaker.
     var forward: [Step] {
-        let health: [Check] = [.cmanHealthy, .bothSidesHealthy, .clusterConf] + state.baseline
-        let presence: [Check] = storage.hasLocks ? [.oldNodesPresent] : []
-        let fitness: [Check] = [.fitToTakeOver, .placeable, .newSideFences] + oneOwner + devicesKnown
-        let records = state.recorded + state.prepared
-        // The test starts come first, because the other answers would age meanwhile.
-        let ready = gate(.handover, health + presence + [.testStart] + state.tags + inSync + fitness + records)
+        let presence = state.oldNodesPresent(for: index)
+        let inSync = gates(to: .new).replicas(of: index)
         // The publication will need it too, when the services are already down.
         let fencing: [Check] = state.restartsCCSD ? [.fencingIdle] : []
         let disabling = services.reversed().flatMap { disable($0).when(.isEnabled($0.name)) }
-        let ports: [Check] = state.plan.hasPorts ? [.portsOnTrial] : []
-        let serving: [Check] = hooks.contains(.serving) ? [.servingAfterHandover] : []
-        var trial = gate(.trial, [.monitored] + ports + serving + oneOwner)
-        trial.duration = .settle
         var steps = [
             step(
                 .validate,
-                gates: [ready],
+                gates: [gate(.handover, gates(to: .new).receiverIsReady(for: index))],
                 actions: (hasStorage || hasMySQL ? [.measureStorage] : []) + state.updatingFiles
             ),
+            step(.validateAgain, gates: [gate(.handover, gates(to: .new).receiverIsStillReady(for: index))]),
             step(
                 .disableService,
                 gates: [gate(.handover, [.cmanHealthy, .newSideHealthy] + fencing)],
@@ -57,12 +50,13 @@ struct HandoverProcedure {
         } else {
             steps.append(start)
         }
-        steps.append(step(.monitorService, actions: [.wait(trial)]))
+        steps.append(step(.monitorService, actions: [.wait(trial(on: .new))] + state.updatingFiles))
         // rgmanager forgets `disabled` when it loses quorum, so that lasts only once the service is removed.
         return steps.filter { step in
             switch step.id {
             // Until the services stop, a resumed run validates again.
             case .validate: !hasStarted(.disableService)
+            case .validateAgain: hasStarted(.disableService) && !hasStarted(.startService)
             case .disableService: !isDone(.removeService)
             case .connectReplicas, .clearVolumes: !isDone(.startService)
             default: !isDone(step.id)
@@ -74,15 +68,21 @@ struct HandoverProcedure {
     var backward: [Step] {
         let isReleased = state.journal.released.contains(index)
         let isRemoved = state.journal.removed.contains(index) || hasStarted(.restoreService)
-        // Nothing is stopped unless rgmanager can take it.
-        var ready: [Check] = [.cmanAnswers, .clusterConf] + (current == nil ? [.newSideHealthy] : [])
         // Until Pacemaker has promoted its copy, the old side's has all writes.
-        if isReleased { ready += inSync }
+        let inSync = gates(to: .old).replicas(of: index)
+        // After a failure, or once the services have stopped, the new side's state is no reason to wait.
+        let isServing = current == nil || current?.hasOnlyStopped == true && !hasStarted(.stopService)
+        var ready = gates(to: .old).receiverIsReady(for: index)
+        if !isServing {
+            ready = gates(to: .old).receiverIsStillReady(for: index) + [.clusterConf]
+            if isReleased, !hasStarted(.stopService) { ready += inSync + state.oneOwner }
+        }
         let mayHaveOpenedData = isReleased && hasMySQL && !hasStarted(.holdApplication)
-        if mayHaveOpenedData || state.journal.converted.contains(index) { ready.append(.convertedData) }
+        if mayHaveOpenedData || state.journal.converted.contains(index), !isDone(.handBack) {
+            ready.append(.convertedData)
+        }
         // An earlier release has not measured a service that was stopped at `plan`.
-        let measures = isReleased && services.contains { !state.unidentifiedMounts(of: $0).isEmpty }
-        ready += (isReleased ? oneOwner : []) + (measures ? devicesKnown : [])
+        let measures = isServing && services.contains { !state.unidentifiedMounts(of: $0).isEmpty }
         // Otherwise the old side still has its storage, and its start of DRBD may be what has failed.
         let hasGivenStorageUp = isReleased || hasStarted(.releaseStorage)
         var steps = hasGivenStorageUp ? connecting : []
@@ -109,8 +109,14 @@ struct HandoverProcedure {
         let unused = isRemoved ? [] : devicesReleased(by: .new, .mounts)
         let free = gate(.release, [.cmanHealthy, .stoppedByRgmanager] + unused)
         steps.append(step(.enableService, gates: [free], actions: services.flatMap(enabling)))
-        steps.append(step(.verifyService, actions: [.wait(recovery)] + cleanup))
-        return steps.filter { !isDone([.connectReplicas, .enableService].contains($0.id) ? .verifyService : $0.id) }
+        steps.append(step(.verifyService, actions: [.wait(trial(on: .old))] + cleanup))
+        return steps.filter { step in
+            switch step.id {
+            case .handBack: !hasStarted(.restoreService) && !hasStarted(.enableService) || !isDone(.handBack)
+            case .connectReplicas, .enableService: !isDone(.verifyService)
+            default: !isDone(step.id)
+            }
+        }
     }
 
     /// Ends a return without a start in rgmanager. Once the old side has got anything back, the handover begins again.
@@ -124,7 +130,7 @@ struct HandoverProcedure {
                 )
             ]
         }
-        return backward.filter { ![.enableService, .verifyService].contains($0.id) } + [
+        return backward.filter { ![.handBack, .enableService, .verifyService].contains($0.id) } + [
             step(.cancelRollback, actions: cleanup)
         ]
     }
@@ -132,7 +138,7 @@ struct HandoverProcedure {
     /// A rollback without a publication, for services that rgmanager lists and Pacemaker does not run.
     var restart: Step {
         let free = gate(.release, [.cmanAnswers, .agreesWithRgmanager] + devicesReleased(by: .new, .mounts))
-        return step(.enableService, gates: [free], actions: services.flatMap(enabling) + [.wait(recovery)])
+        return step(.enableService, gates: [free], actions: services.flatMap(enabling) + [.wait(trial(on: .old))])
     }
 
     private var starts: [Action] {
@@ -144,8 +150,13 @@ struct HandoverProcedure {
             + services.flatMap { setRole(of: $0.group, to: enabled.contains($0.name) ? "Started" : "Stopped") }
     }
 
-    private var recovery: GateDefinition {
-        gate(.recover, [.startedByRgmanager] + (state.plan.hasPorts ? [.portsAfterReturn] : []))
+    private func trial(on side: ClusterSide) -> GateDefinition {
+        var checks: [Check] = [side == .new ? .monitored : .startedByRgmanager]
+        if state.plan.hasPorts { checks.append(side == .new ? .portsOnTrial : .portsAfterReturn) }
+        if hooks.contains(.serving) { checks.append(.servingAfterHandover) }
+        var trial = gate(side == .new ? .trial : .recover, checks + state.oneOwner)
+        trial.duration = .settle
+        return trial
     }
 
     private var cleanup: [Action] {
@@ -209,7 +220,7 @@ struct HandoverProcedure {
         if isReplicated, isReleased || hasStarted(.promoteReplicas) {
             let demotion = storage.dualPrimaries.flatMap { setRole(of: $0.clone, to: "Unpromoted") }
             steps.append(step(.demoteReplicas, gates: [gate(.release, free)], actions: clearing + demotion))
-            if !stopped.contains(.replicasInSync) { free += inSync }
+            if !stopped.contains(.replicasInSync) { free.append(.latestCopiesStay) }
         }
         if isReplicated { free.append(.demotedOnNewSide) }
         var promotion = state.settingPrimary(true, on: state.oldNodes)
@@ -232,12 +243,13 @@ struct HandoverProcedure {
 
     private var services: [CmanPlan.Service] { state.services(of: [index]) }
     private var storage: CmanPlan.Storage { state.storage(of: index) }
-    private var inSync: [Check] { storage.replicas.isEmpty ? [] : [.replicasInSync] }
     private var hasStorage: Bool { state.hasStorage(index) }
-    private var oneOwner: [Check] { state.handoversWithStorage.isEmpty ? [] : [.oneOwner] }
-    private var devicesKnown: [Check] { hasStorage ? [.devicesKnown] : [] }
     private var hasMySQL: Bool { state.resources(of: [index]).contains(where: \.hasMySQL) }
     private var current: CmanProgress.Handover? { state.journal.handover }
+
+    private func gates(to side: ClusterSide) -> MoveGates {
+        MoveGates(plan: state.plan, progress: state.progress, hooks: hooks, side: side)
+    }
 
     private func isDone(_ step: UpgradeStep) -> Bool { current?.done.contains(step) == true }
     private func hasStarted(_ step: UpgradeStep) -> Bool { current?.started.contains(step) == true }

@@ -5,7 +5,7 @@ extension Check {
     static let ofSides: [Check] = [
         .cmanAnswers, .cmanHealthy, .quorumLowered, .quorumDisk, .quorumServer, .clusterConf, .published, .served,
         .oneVersion, .fencingIdle, .proxiesAdmitted, .bridgeSpared, .joinedCman, .departed, .recorded, .prepared,
-        .ringAddress, .votesAsDue,
+        .ringAddress, .votesAsDue, .rgmanagerRuns,
     ]
 
     static let cmanAnswers = Check(
@@ -19,6 +19,13 @@ extension Check {
         requires: "the old nodes have quorum, and rgmanager is idle",
         remedy: "Repair cman or rgmanager"
     ) { try $0.oldSideFaults() }
+
+    package static let rgmanagerRuns = Check(
+        "rgmanager-runs",
+        requires: "rgmanager runs on the old nodes that are to take the services",
+        remedy: "Start rgmanager",
+        phase: .probe
+    ) { try $0.handover.stoppedManagers() }
 
     static let bothSidesHealthy = clusterHealthy.variant { try $0.sideFaults() }
 
@@ -118,7 +125,11 @@ extension Check {
 
     static let consentToLastCman = consent.variant { try $0.missingConsent() }
 
-    static let applicationOnOldNode = application.variant { try $0.ask(.healthy, about: [$0.node]) }
+    static let applicationOnEitherSide = application.variant { try $0.ask(.healthy, about: $0.hookSubjects) }
+
+    static let applicationInReturn = applicationInRollback.variant {
+        try $0.vetoes(ofRollback: $0.ask(.healthy, about: $0.hookSubjects))
+    }
 
     static let marginOfBothSides = quorumMargin.variant { try $0.sides.margin(without: $0.node) }
 

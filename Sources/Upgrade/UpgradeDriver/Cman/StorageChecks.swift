@@ -23,7 +23,7 @@ struct StorageChecks {
             _,
             holds in
             holds ? [] : [Obstacle(.wrongSystem, "has neither tunegfs2 nor gfs2_tool: install gfs2-utils").final]
-        }
+        }.map { $0.found(by: .lockTables) }
     }
 
     /// Its /etc/fstab cannot be changed while it is off.
@@ -60,6 +60,20 @@ struct StorageChecks {
                 return holds ? [obstacle] : []
             }
             return resynchronising.isEmpty ? found : resynchronising
+        }
+    }
+
+    /// Why `nodes` may lack writes to one of `replicas`. The state of the other copy does not matter.
+    func staleCopies(of replicas: [CmanPlan.Replica], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
+        replicas.flatMap { replica -> [Obstacle] in
+            let name = "DRBD's \(replica.resource)"
+            let holders = nodes.map(\.name).filter(replica.nodes.contains)
+            guard !holders.isEmpty else { return [Obstacle(Problem(.replica, "no other node has a copy of \(name)"))] }
+            let remedy = "see `\(Shell.line(["drbdadm", "dstate", replica.resource]))`, and attach and connect it"
+            let probe = ["has all writes to \(name)": StorageProbe.hasLatestCopy(replica.resource)]
+            return ask(probe, on: holders) { _, holds in
+                holds ? [] : [Obstacle(Problem(.replica, "its copy of \(name) may lack writes: \(remedy)"))]
+            }
         }
     }
 

@@ -53,6 +53,7 @@ extension CmanState {
 
     /// Nothing unless DRBD is in use.
     var replication: [Check] { cman.replicas.isEmpty ? [] : [.replicasInSync] }
+    var latestCopies: [Check] { cman.replicas.isEmpty ? [] : [.latestCopiesStay] }
 
     func releasingLocks(on nodes: [UpgradePlan.Node]) -> [Action] {
         nodes.flatMap { node in cman[node].locking.map { change(.release($0), on: [node]) } ?? [] }

@@ -65,6 +65,13 @@ extension CmanState {
         return query
     }
 
+    /// It also reads the labels of LVM, which no gate needs while clients wait.
+    func diskQuery(for handovers: [Int]) -> DeviceQuery {
+        var query = deviceQuery(for: handovers)
+        query.volumeGroups = Set(handovers.flatMap { volumeGroups(of: $0).keys }).sorted()
+        return query
+    }
+
     func uses(of handover: Int, in report: DeviceReport) -> [StorageUse] {
         let shared = storage(of: handover)
         func active(_ volume: ServiceStorage.Volume, as kind: StorageUse.Kind, for service: String?) -> [StorageUse] {

@@ -16,7 +16,7 @@ struct SystemChecks {
     func harm(from node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
         let services = state.resources(of: state.cman.handovers.indices)
         guard !services.isEmpty, let source = try configuration(for: node) else { return [] }
-        let request = GroupProbe(services.map { .init($0.group) }, .boot, in: source)
+        let request = GroupProbe(services.map { group(of: $0, with: nil) }, .boot, in: source)
         let results = try site.ask(.probeGroups(request), on: node.name, for: \.asProbes)
         let faults = services.flatMap { service in
             service.faults(in: results) { resource, result in
@@ -190,6 +190,7 @@ struct SystemChecks {
     func group(of service: CmanPlan.Service, with facts: ServiceFacts?) -> GroupProbe.Group {
         var group = GroupProbe.Group(service.group)
         group.facts = facts
+        group.stoppedStatuses = service.stoppedStatuses
         return group
     }
 
@@ -252,11 +253,7 @@ extension ProbeResult {
         let text =
             "\(resource) does not say whether it runs (\(doubt)): let its `status` exit with 3 once it has stopped"
         return Obstacle(.resource, node: node, text).lasting(HandoverChecks.lag)
-            .offering(
-                .stopKnown,
-                of: Waiver(.stopKnown, saying: "\(resource) \(doubt)", on: node).finding,
-                "; to take that for stopped, pass"
-            )
+            .offering(Waiver(.stopKnown, saying: "\(resource) \(doubt)", on: node), "; to take that for stopped, pass")
     }
 }
 

@@ -91,10 +91,19 @@ extension GateEvaluation {
 }
 
 extension CmanMethod {
-    /// Passwords may have changed since the administrator ran prepare.sh.
+    /// Passwords may have changed since the administrator ran prepare.sh, and again until their service has stopped.
     func updateFiles(in step: Step) throws {
         guard let records = try site.systemRecords() else { return }
         let (nodes, services) = state.receivers(node: step.node, handover: step.stage)
+        // Clients are being served again, so a failure now must not send the services back.
+        let isAfterwards = step.id == .monitorService
+        if isAfterwards {
+            let givers = state.oldNodes.map(\.name)
+            for node in (try? records.take(of: givers, owners: [:]))?.keys.sorted() ?? givers {
+                let text = "not checked: whether its local files changed just before the handover"
+                site.report(DriverEvent(event: .notice, time: site.now, node: node, text: text))
+            }
+        }
         var hasChanged = false
         for node in nodes {
             func report(_ text: String) {
@@ -111,6 +120,10 @@ extension CmanMethod {
                 report("kept \(Phrase.shortList(update.kept)), changed on both systems: compare it with the record")
             } catch {
                 let text = "its local files cannot be updated (\(error.cause))"
+                if isAfterwards {
+                    report(text)
+                    continue
+                }
                 let obstacle = Obstacle(.stepFailed, node: node, text).offering(
                     .prepared,
                     of: node,

@@ -90,7 +90,12 @@ extension ClusterSnapshot {
 
     /// Why the cluster needs the stopped `node` back while that is still unchanged, and can rejoin.
     func needs(for node: UpgradePlan.Node, expendable: [String]) -> [Obstacle] {
-        guard !progress.changedSystems.contains(node.name), !isLockedOut(node) else { return [] }
+        // It is no way back once its system is half changed, or if that has never been in service.
+        let isIntact =
+            progress.visit?.purpose == .rollback
+            ? progress.upgraded.contains(node.name) && progress.visit?.hasStarted(.restoreSystem) == false
+            : !progress.changedSystems.contains(node.name)
+        guard isIntact, !isLockedOut(node) else { return [] }
         guard plan.hasPacemaker else {
             let rings = plan.peers(of: node).compactMap { survey[$0.name]?.observed.corosync.value }
             let loss = Obstacle(Problem(.noQuorum, "no other node reports quorum: bring the missing nodes back"))

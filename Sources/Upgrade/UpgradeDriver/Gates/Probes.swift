@@ -65,14 +65,19 @@ extension GateEvaluation {
     /// For some applications, only the hook can tell whether the replica that takes over is in sync.
     func applicationInRollback() -> [Obstacle] {
         let isLeaving = gate.name == .leave
-        // The hook may be unable to succeed while another node is in standby. That node's return is checked later.
-        let areOthersBack = snapshot.progress.withdrawn.allSatisfy { $0 == gate.node?.name }
-        guard isLeaving ? mayHandDataOver : areOthersBack else { return [] }
+        guard !isLeaving || mayHandDataOver else { return [] }
         let returned = snapshot.plan.nodes.filter { snapshot.progress.abandoned.map(\.node).contains($0.name) }
-        let nodes = gate.node.map { [$0] } ?? returned
-        return ask(.healthy, about: nodes).map { failure in
-            // After a node's return, its replica may need the gate's whole time to catch up.
-            (isLeaving ? failure.lasting(Self.standbyHealthTimeout) : failure).offering(
+        // A retreat may hold another node in standby. The hook is told so, unless it predates that variable.
+        let standby = isLeaving ? nil : snapshot.progress.withdrawn.filter { $0 != gate.node?.name }.min()
+        guard standby == nil || snapshot.plan.asksHealthyInStandby && !options.accepted.contains(.applicationInStandby)
+        else { return [] }
+        return vetoes(ofRollback: ask(.healthy, about: gate.node.map { [$0] } ?? returned, standby: standby))
+    }
+
+    /// After a node's return, its replica may need the gate's whole time to catch up.
+    func vetoes(ofRollback failures: [Obstacle]) -> [Obstacle] {
+        failures.map { failure in
+            (gate.name == .next ? failure : failure.lasting(Self.standbyHealthTimeout)).offering(
                 .applicationInRollback,
                 of: "\(gate.name.rawValue)@\(failure.node ?? "")",
                 "; if you have verified that every replica is in sync, pass"
@@ -117,7 +122,7 @@ extension GateEvaluation {
             case .passed: return []
             case .failed(let texts), .unknown(let texts):
                 let fault = Obstacle(.preflight, "\(check): " + Secrets.masked(texts.joined(separator: "; "))).final
-                return [check.risk == nil ? fault : fault.offering(check)]
+                return [check.risk == nil ? fault : fault.offering(Waiver(check, saying: fault.text, on: nil))]
             case nil: return [Obstacle(.preflight, "\(check): no result; run `ringbridge check` there").final]
             }
         }

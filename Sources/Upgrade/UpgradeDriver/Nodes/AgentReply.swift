@@ -72,7 +72,7 @@ package enum AgentReply: Codable, Sendable {
     package var asLists: [String: [String]]? { if case .lists(let value) = self { value } else { nil } }
     package var asHostSetup: HostSetup? { if case .hostSetup(let value) = self { value } else { nil } }
     var asProbes: [String: ProbeResult]? { if case .probes(let value) = self { value } else { nil } }
-    var asAnswers: [String: ProbeAnswer]? { if case .answers(let value) = self { value } else { nil } }
+    package var asAnswers: [String: ProbeAnswer]? { if case .answers(let value) = self { value } else { nil } }
     package var asFacts: ServiceFacts? { if case .facts(let value) = self { value } else { nil } }
     package var asDevices: DeviceReport? { if case .devices(let value) = self { value } else { nil } }
     package var asListeners: [Listener]? { if case .listeners(let value) = self { value } else { nil } }

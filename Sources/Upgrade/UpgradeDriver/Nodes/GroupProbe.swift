@@ -22,6 +22,7 @@ package struct GroupProbe: Codable, Sendable {
     package struct Group: Codable, Sendable {
         package var id: String
         package var facts: ServiceFacts?
+        package var stoppedStatuses: [String: Int32]?
 
         package init(_ id: String) { self.id = id }
     }

@@ -30,11 +30,6 @@ extension UpgradePlan {
     /// Release 159edb5 asked `healthy` only whether the application could spare a node, which it may not while one is
     /// in standby. Release c602605 asked then too.
     var asksHealthyInStandby: Bool { healthyKnowsStandby ?? (hookNames != nil) }
-
-    /// The built-in hook `healthy` knows nothing about replicas, so it has no say in a rollback.
-    func rollbackHookChecks(among hooks: Set<Hook>) -> [Check] {
-        hooks.contains(.healthy) && shippedHooks?.contains(.healthy) != true ? [.applicationInRollback] : []
-    }
 }
 
 extension UpgradeStep {

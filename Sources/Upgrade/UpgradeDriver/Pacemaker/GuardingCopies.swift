@@ -5,17 +5,14 @@ import UpgradeModel
 /// Sets and lifts the bans of returning copies. Every gate looks after them, so one ends in whichever run and step its
 /// copy catches up.
 extension PacemakerMethod {
-    /// In seconds. A ban that expires lasts for a minute longer than a switchover.
-    private static let banRenewal = 45.0
-
     /// Precedes the end of a standby, or of a ban that has stopped a copy.
     func guardCopies(stoppedBy setting: CIBSetting, on snapshot: ClusterSnapshot, through cibNode: String) throws {
         for copy in plan.copies(stoppedBy: setting) where snapshot.mayLackWrites(copy, stoppedBy: setting) {
             if plan.accepts(copy.waiver(of: .primaryRuns)) { continue }
             try record(returning: progress.returningCopies.filter { $0 != copy } + [copy])
             if let mark = plan.mark(of: copy) { try driver.send(mark, to: [cibNode]) }
-            if !hasLastingBan(copy, through: cibNode) { try driver.send(.set(plan.ban(of: copy)), to: [cibNode]) }
-            banTimes[copy] = site.now
+            try driver.send(.set(plan.ban(of: copy)), to: [cibNode])
+            bannedCopies.insert(copy)
         }
     }
 
@@ -39,22 +36,6 @@ extension PacemakerMethod {
         return progress.returningCopies != copies
     }
 
-    /// A ban may expire only if the driver is killed. Returns the failures.
-    func makeBansLast() -> [Obstacle] {
-        progress.returningCopies.filter { plan.mark(of: $0) != nil }.flatMap { copy -> [Obstacle] in
-            var ban = plan.ban(of: copy)
-            ban.expires = nil
-            if let cibNode = try? driver.surveyCluster().cibNode(besides: nil),
-                let current = try? site.ask(.readSetting(ban.setting), on: cibNode, for: \.asSetting),
-                current.value == nil || site.make(.set(ban), on: [cibNode]).isEmpty
-            {
-                return []
-            }
-            let text = "the ban of its copy of \(copy.resource) expires in minutes, in sync or not: resume the run"
-            return [Obstacle(.ban, node: copy.node, text)]
-        }
-    }
-
     /// For the end of a run, and for `status`.
     var remainingBans: [Obstacle] {
         progress.returningCopies.map { copy in
@@ -68,20 +49,11 @@ extension PacemakerMethod {
         }
     }
 
-    /// An earlier run has made it last, and it cannot take an expiry again.
-    private func hasLastingBan(_ copy: ReturningCopy, through cibNode: String) -> Bool {
-        let ban = plan.ban(of: copy)
-        return ban.expires == true
-            && (try? site.ask(.readSetting(ban.setting), on: cibNode, for: \.asSetting))?.value == ban.value
-    }
-
     private func renewBan(of copy: ReturningCopy, on snapshot: ClusterSnapshot, through cibNode: String) {
         let ban = plan.ban(of: copy)
         guard snapshot.primaries(of: copy.resource).isEmpty else {
-            let isDue = banTimes[copy].map { site.now - $0 >= Self.banRenewal } ?? true
-            if isDue, hasLastingBan(copy, through: cibNode) || site.make(.set(ban), on: [cibNode]).isEmpty {
-                banTimes[copy] = site.now
-            }
+            // That of an earlier release may expire, and a killed run may not have set it.
+            if !bannedCopies.contains(copy), site.make(.set(ban), on: [cibNode]).isEmpty { bannedCopies.insert(copy) }
             return
         }
         // The agent lifts its mark while a copy still catches up. Set again, it lasts until a primary is back. A ban

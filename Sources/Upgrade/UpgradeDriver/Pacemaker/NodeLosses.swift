@@ -113,8 +113,7 @@ extension PacemakerMethod {
                 outcome.seen[index].text = text(of: loss)
             }
         }
-        outcome.seen =
-            (outcome.seen + (outcome.outcome == .unusable || progress.hasEnded ? [] : makeBansLast())).distinct
+        outcome.seen = outcome.seen.distinct
         return outcome
     }
 

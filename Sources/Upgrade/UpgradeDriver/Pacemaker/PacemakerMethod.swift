@@ -8,7 +8,7 @@ final class PacemakerMethod: MethodProcedure {
     /// The same just before their Pacemaker started, for a node that is lost before it has joined.
     var bootsBeforeJoin: [String: String] = [:]
     /// When this run last set the ban of each returning copy.
-    var banTimes: [ReturningCopy: Double] = [:]
+    var bannedCopies: Set<ReturningCopy> = []
     /// The result of a retreat during a hook. It ends the run once the visited node is back.
     var deferredOutcome: DriverOutcome?
 
@@ -175,7 +175,7 @@ final class PacemakerMethod: MethodProcedure {
     /// An abandoned visit has no gate at its end.
     func verifyRollback() throws {
         let replicas: [Check] = plan.replicated.isEmpty ? [] : [.replication, .replicas]
-        let checks = replicas + plan.rollbackHookChecks(among: site.hooks)
+        let checks = replicas + MoveGates(plan: plan, progress: progress, hooks: site.hooks, side: .old).hook
         guard !progress.abandoned.isEmpty, progress.withdrawn.isEmpty, !checks.isEmpty, !progress.isBeingAbandoned
         else { return }
         try driver.waitForGate(GateDefinition(name: .next, checks: checks, subject: .cluster))

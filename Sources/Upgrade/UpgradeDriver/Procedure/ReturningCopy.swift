@@ -26,12 +26,9 @@ extension UpgradePlan {
 
     func service(of copy: ReturningCopy) -> ServiceBaseline? { replicated.first { $0.resource == copy.resource } }
 
-    /// If the agent has a mark for stale copies, which it lifts itself, the ban expires once no driver renews it.
     func ban(of copy: ReturningCopy) -> CIBChange {
         let resource = service(of: copy)?.topLevel ?? copy.resource
-        var ban = CIBChange(.staleCopy(resource: resource, node: copy.node, role: promotedRole), "-INFINITY")
-        if mark(of: copy) != nil { ban.expires = true }
-        return ban
+        return CIBChange(.staleCopy(resource: resource, node: copy.node, role: promotedRole), "-INFINITY")
     }
 
     func mark(of copy: ReturningCopy) -> NodeChange? {

@@ -27,6 +27,7 @@ package enum UpgradeStep: String, Codable, Sendable {
     case write, reload, verify
     // The steps of a move from cman.
     case publish, republish, relocate, include, exclude, validate
+    case validateAgain = "validate-again"
     case lowerQuorum = "lower-quorum"
     case shiftVotes = "shift-votes"
     case removeNode = "remove-node"
@@ -141,6 +142,7 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .include: "let Pacemaker use the node"
         case .exclude: "keep Pacemaker away from the node"
         case .validate: "validate on the upgraded nodes"
+        case .validateAgain: "validate again before the handover resumes"
         case .removeNode: "remove the node from cluster.conf"
         case .addNode: "give the node the current cluster.conf"
         case .startBridge: "start the bridge"

@@ -12,20 +12,14 @@ extension VisitProcedure {
 
     var comparesCapabilities: Bool { purpose == .upgrade && plan.system != nil }
 
+    var moveGates: MoveGates {
+        MoveGates(plan: plan, progress: progress, hooks: hooks, side: purpose == .rollback ? .old : .new)
+    }
+
     var firstGate: GateDefinition { leaveGate(if: purpose == .rollback ? .isNotYetOut : nil) }
 
     func leaveGate(if condition: Condition? = nil) -> GateDefinition {
-        // The node's own faults may be the reason for its rollback.
-        guard purpose != .rollback else {
-            let files: [Check] = progress.halfRenumbered == nil ? [.filesUnchanged] : []
-            let checks = [.othersHealthy, .nodeAnswers] + files + quorum + replicas + fencing
-            return gate(.leave, checks + plan.rollbackHookChecks(among: hooks), if: condition)
-        }
-        var checks: [Check] = [.clusterHealthy, .filesUnchanged]
-        if runsPacemaker { checks.append(mayPassPointOfNoReturn ? .consent : .canRejoin) }
-        checks += quorum + ports + [.storage] + replicas
-        if isManaged { checks.append(.takeover) }
-        return gate(.leave, checks + fencing + healthyHook(.application), if: condition)
+        gate(.leave, moveGates.canSpare(node, mayBeLast: mayPassPointOfNoReturn), if: condition)
     }
 
     /// The new scheduler takes over when the last old node stops, so it is asked first.
@@ -46,15 +40,14 @@ extension VisitProcedure {
     /// The same for the last node with the old Pacemaker.
     var finalTrialGate: GateDefinition {
         var checks: [Check] = [.servicesSurvive] + stopChecks + ports + [.consent]
-        if plan.asksHealthyInStandby { checks += healthyHook(.applicationInStandby) }
+        if plan.asksHealthyInStandby, hooks.contains(.healthy) { checks.append(.applicationInStandby) }
         checks += servingHook
         return gate(.pointOfNoReturn, checks, if: .isLastOldMember, duration: .trial)
     }
 
     var absenceGate: GateDefinition { gate(.stop, [.stackStopped]) }
 
-    /// Until its system changes, the node is the quickest way to restore a service.
-    var updateGate: GateDefinition { gate(.stop, [.stackStopped, .othersServe] + ports) }
+    var erasureGate: GateDefinition { gate(.stop, [.stackStopped] + moveGates.canErase) }
 
     var corosyncGate: GateDefinition {
         let mayBeReinstalled = node.kind == .cluster && plan.system != nil && [.upgrade, .rollback].contains(purpose)
@@ -89,12 +82,8 @@ extension VisitProcedure {
         if purpose != .rollback { checks += ports }
         if isManaged { checks += [.standbyEnded] + replicas }
         if comparesCapabilities { checks.append(.capabilities) }
-        if purpose == .rollback {
-            checks += plan.rollbackHookChecks(among: hooks)
-        } else {
-            checks += [.storage] + fencing + healthyHook(.application)
-        }
-        return gate(.next, checks, duration: .settle)
+        if purpose != .rollback { checks += [.storage] + fencing }
+        return gate(.next, checks + moveGates.hook, duration: .settle)
     }
 
     func gate(
@@ -109,7 +98,6 @@ extension VisitProcedure {
 
     private var runsPacemaker: Bool { isManaged && node.kind == .cluster }
 
-    /// A service may have been added since `plan`, so every cluster with Pacemaker has these.
     var replicas: [Check] { isManaged ? [.replication, .replicas] : [] }
 
     var ports: [Check] { plan.hasPorts ? [.ports] : [] }
@@ -123,6 +111,4 @@ extension VisitProcedure {
     }
 
     var servingHook: [Check] { hooks.contains(.serving) ? [.serving] : [] }
-
-    private func healthyHook(_ check: Check) -> [Check] { hooks.contains(.healthy) ? [check] : [] }
 }

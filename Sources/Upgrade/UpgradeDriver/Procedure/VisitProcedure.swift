@@ -193,10 +193,9 @@ struct VisitProcedure {
 
     func systemStep(_ id: UpgradeStep, _ hook: Hook) -> Step {
         guard hooks.contains(hook) else {
-            let gates = hook == .upgradeSystem ? [updateGate] : []
-            return Step(id, "wait for the administrator", gates: gates, actions: [.manual(hook)])
+            return Step(id, "wait for the administrator", gates: [erasureGate], actions: [.manual(hook)])
         }
-        return Step(id, gates: [hook == .upgradeSystem ? updateGate : absenceGate], actions: [.hook(hook)])
+        return Step(id, gates: [hook == .snapshot ? absenceGate : erasureGate], actions: [.hook(hook)])
     }
 
     // MARK: Returning

@@ -54,7 +54,10 @@ extension Driver {
         missing += unservedServices(in: snapshot, down: Set(earlier.keys)).filter { !stopped.contains($0.name) }
         let outages = missing.compactMap { service -> Outage? in
             guard !unasked.contains(service.name) else { return earlier[service.name]?.first }
-            let new = Outage(resource: service.name, state: service.state, since: site.now, lastSeen: outageRecord.time)
+            // The ports are watched between the surveys too.
+            let silence = clients.interruptions.last { $0.resource == service.name && $0.end == nil }
+            let since = silence.flatMap { $0.isObserved == true ? $0.start : nil } ?? site.now
+            let new = Outage(resource: service.name, state: service.state, since: since, lastSeen: outageRecord.time)
             var outage = earlier[service.name]?.first ?? new
             outage.state = service.state
             outage.text = outage.sentence(for: service, clock: site.clock)

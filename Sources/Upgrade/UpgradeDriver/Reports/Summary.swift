@@ -12,7 +12,7 @@ extension Driver {
         outcome.skipped = plan.order.filter(progress.skipped.contains)
         method.addNotes(to: &outcome)
         if outcome.exitStatus == 0, let noteOnPorts { outcome.notes.append(noteOnPorts) }
-        outcome.notes += warnings + fencingProofs.notes + testStarts.notes + notesOnWaivers
+        outcome.notes += warnings + fencingProofs.notes + testStarts.notes + notesOnWaivers()
         if !progress.waivers.isEmpty { outcome.waivers = progress.waivers }
     }
 
@@ -24,6 +24,7 @@ extension Driver {
         outcome.serviceInterruptions.removeAll { isOld($0.end) && $0.start < endOfKnownInterruptions }
         outcome.withoutRedundancy.removeAll { isOld($0.end) }
         if outcome.serviceInterruptions.isEmpty { outcome.notes.removeAll { $0.contains(Interruption.caveat) } }
+        outcome.notes.removeAll(where: Set(notesOnWaivers(before: startedAt)).contains)
         let reboots = progress.completed.noteOnReboots
         let newReboots = progress.completed.filter { !isOld($0.period.upperBound) }.noteOnReboots
         outcome.notes = outcome.notes.compactMap { $0 == reboots ? newReboots : $0 }

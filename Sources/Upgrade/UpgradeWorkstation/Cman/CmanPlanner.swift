@@ -309,7 +309,13 @@ final class CmanPlanner {
             )
         }
         try planner.consultHooks()
-        let obstacles = planner.driver.cmanObstacles()
+        let found = planner.driver.cmanObstacles()
+        let obstacles = found.filter { !request.accepted.covers($0) }
+        for waiver in request.accepted.all
+        where waiver.check == .stopKnown && waiver.finding != nil && !found.contains(where: Waivers([waiver]).covers) {
+            let remedy = "check its spelling, unless it is for a later gate"
+            planner.findings.append(.warn("\(waiver.option) matches no finding", remedy: remedy, about: "cluster"))
+        }
         planner.findings += obstacles.map { Finding(.critical, about: "cluster", $0.sentence) }
         if let slowest = planner.site.slowestQuery(since: 0), slowest.seconds > plan.answerLifetime {
             let summary =

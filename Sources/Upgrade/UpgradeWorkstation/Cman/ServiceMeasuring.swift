@@ -91,6 +91,7 @@ extension CmanPlanner {
         for (index, handover) in cman.handovers.enumerated() {
             cman.handovers[index].services = handover.services.map(measured)
         }
+        learnStoppedStatuses()
         refuseHiddenSharing()
         let tenants = document.services.compactMap(tenant)
         let addresses = document.services.flatMap { service in

@@ -1,0 +1,118 @@
+import CmanTools
+import Reporting
+
+/// Whether a UUID, a lock table or a volume group leads to exactly one disk on each node that is to use it.
+struct DiskChecks {
+    let state: CmanState
+    let index: Int
+    /// By node.
+    let reports: [String: DeviceReport]
+
+    /// Nothing shows which of two such disks the other side has used, so this has no waiver.
+    var copies: [Obstacle] {
+        reports.sorted { $0.key < $1.key }.flatMap { node, report in
+            disks(in: report).filter { $0.paths.count > 1 }.map { disk in
+                let text =
+                    "finds \(disk.subject) on \(Phrase.list(disk.paths)), and could use the wrong one: "
+                    + "if they are paths to one disk, set multipath up, and otherwise unmap the copy or the snapshot"
+                return Obstacle(.resource, node: node, text).final.found(by: .oneDisk)
+            }
+        }
+    }
+
+    /// What `receivers` lack of the disks that the other nodes see. One of them can change a lock table for all.
+    func gaps(on receivers: [String]) -> [Obstacle] {
+        let own = receivers.compactMap { node in reports[node].map { (node: node, disks: disks(in: $0)) } }
+        let others = reports.filter { !receivers.contains($0.key) }.values.flatMap(disks).filter(\.isDirect)
+        let absent = own.flatMap { node, disks in
+            others.filter { $0.users.contains(node) && !disks.map(\.subject).contains($0.subject) }.map { disk in
+                Obstacle(.resource, node: node, "has no disk with \(disk.subject): connect it")
+                    .lasting(HandoverChecks.lag).offering(.devicesKnown, ", or pass")
+            }
+        }
+        let blind = tables.filter { $0.volume == nil && !$0.device.hasPrefix(Self.replica) }.filter { table in
+            !own.contains { $0.disks.map(\.subject).contains(Self.subject(of: table)) }
+        }
+        let unreachable = own.prefix(1).flatMap { node, _ in
+            blind.map { table in
+                Obstacle(.resource, node: node, "has no disk with the lock table \(table.old): connect or activate it")
+                    .lasting(HandoverChecks.lag).found(by: .lockTables)
+            }
+        }
+        return absent.distinct.sorted { $0.sentence < $1.sentence } + unreachable + receivers.flatMap(hiddenFromLVM)
+    }
+
+    private struct Disk {
+        var subject: String
+        var paths: [String]
+        /// The nodes that need it.
+        var users: [String] = []
+        /// Whether a node sees it even while another one uses it, unlike a logical volume or a device of DRBD.
+        var isDirect: Bool
+    }
+
+    private static let replica = "/dev/drbd"
+
+    private var tables: [LockTable] { state.storage(of: index).lockTables ?? [] }
+
+    private static func subject(of table: LockTable) -> String { "GFS2 \(LockTable.fileSystem(of: table.old))" }
+
+    private func disks(in report: DeviceReport) -> [Disk] {
+        var disks = tables.map { table in
+            let paths = report.gfs2.filter { [table.old, table.new].contains($0.name) }.map(\.path)
+            return Disk(subject: Self.subject(of: table), paths: paths, isDirect: false)
+        }
+        for service in state.services(of: [index]) {
+            for fileSystem in state.fileSystems(of: service) {
+                let paths = report.fileSystems.filter { $0.name == fileSystem.uuid }.map(\.path)
+                let isStacked = paths.contains { path in
+                    path.hasPrefix(Self.replica) || report.volumes.contains { $0.mayHave(path) }
+                }
+                let subject = "the file system of \(fileSystem.mount)"
+                disks.append(Disk(subject: subject, paths: paths, users: service.nodes, isDirect: !isStacked))
+            }
+        }
+        for (group, users) in state.volumeGroups(of: index) {
+            let volumes = report.volumes.filter { $0.group == group }
+            let namesakes = Dictionary(grouping: volumes, by: \.groupID).values.map { $0[0].path }
+            disks.append(Disk(subject: "a volume group \(group)", paths: namesakes, isDirect: false))
+            disks += Dictionary(grouping: volumes, by: \.id).map { id, copies in
+                let paths = copies.map(\.path)
+                let isDirect = !paths.contains { $0.hasPrefix(Self.replica) }
+                return Disk(
+                    subject: "the physical volume \(id) of \(group)",
+                    paths: paths,
+                    users: users,
+                    isDirect: isDirect
+                )
+            }
+        }
+        for position in disks.indices { disks[position].paths = Set(disks[position].paths).sorted() }
+        return disks.filter { !$0.paths.isEmpty }.sorted { $0.subject < $1.subject }
+    }
+
+    /// Unlike `vgimportdevices`, this command writes nothing to the disk, and accepts a group of clvmd.
+    private func hiddenFromLVM(on node: String) -> [Obstacle] {
+        let groups = state.volumeGroups(of: index).filter { $0.value.contains(node) }
+        return (reports[node]?.volumes ?? []).filter { $0.isHidden && groups[$0.group] != nil }.map { volume in
+            let command = Shell.line(["lvmdevices", "--adddev", volume.path])
+            let text = "LVM's devices file lacks \(volume.path) of \(volume.group): run `\(command)`"
+            return Obstacle(.wrongSystem, node: node, text).final.offering(.devicesKnown, ", or pass")
+        }
+    }
+}
+
+extension CmanState {
+    /// By name, the nodes that may need each group. Some names only look like those of groups, and no disk has them.
+    func volumeGroups(of index: Int) -> [String: [String]] {
+        let shared = storage(of: index)
+        let clients = shared.clones.flatMap(\.nodes)
+        var users = Dictionary(shared.volumeGroups.map { ($0, clients) }, uniquingKeysWith: +)
+        for service in services(of: [index]) {
+            let groups =
+                (service.storage?.volumes ?? []).map(\.group) + fileSystems(of: service).compactMap(\.volumeGroup)
+            for group in groups { users[group, default: []] += service.nodes }
+        }
+        return users
+    }
+}
