@@ -58,6 +58,7 @@ def _guests() -> Iterator[Case]:
     for name, options in {
         "mounts": f"{mounts} plain-gfs2 gfs2",
         "mounts-drbd": f"{mounts} gfs2-on-drbd",
+        "refusals": "--refusals --no-ports plain-gfs2 drbd",
         "mounts-control": "--control plain-gfs2",
     }.items():
         yield Case(f"machines/{name}", _lab("machines.cman", options), DRIVER, GUEST_CORES, 45)

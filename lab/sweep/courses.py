@@ -267,7 +267,7 @@ COURSES = {
     ),
     "ports": Course(_ports, _plan(f"--port={ADDRESS}:{PORT}") | HANDOVER),
     "gfs2": Course(_gfs2, _plan() | HANDOVER | ROLLBACK),
-    "drbd": Course(_cman_drbd, _plan() | {"handover": Command("apply", _score_replica)}),
+    "drbd": Course(_cman_drbd, _plan() | {"handover": Command("apply", _score_replica)} | ROLLBACK),
     "conversion": Course(_old_postgresql, _plan() | HANDOVER, (*HOOKS, "convert-data")),
     "mysql": Course(_mysql, _plan() | HANDOVER | ROLLBACK),
     "qdisk": Course(_quorum_disk, _plan("--qdevice=192.0.2.2") | ROLLBACK),

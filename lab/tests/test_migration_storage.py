@@ -180,11 +180,19 @@ class StorageJudgeTests(unittest.TestCase):
         self.second["result"]["interruptions"].append({**self.report, "start": 150, "end": 161})
         self.expect("wrong-report")
 
+    def test_neither_load_nor_a_gap_excuses_an_invented_interruption(self):
+        self.case["is_measured"] = False
+        invented = {**self.report, "start": 150, "end": 161}
+        self.second["result"]["interruptions"].append(invented)
+        self.expect("wrong-report")
+        invented["isObserved"] = False
+        self.expect("wrong-report")
+
     def test_unknown_excuses_only_the_outage_that_it_overlaps(self):
         self.report.update(seconds=1, isObserved=False)
         self.expect()
         self.report.update(start=150, end=151)
-        self.expect("wrong-report")
+        self.expect("wrong-report", "wrong-report")
 
 
 class DrawTests(unittest.TestCase):

@@ -12,7 +12,7 @@ from pathlib import Path
 from lab.figures import report_figures
 from lab.harness import BUILD, Laboratory, LaboratoryError
 from lab.machines import images
-from lab.machines.cman import control, judge, mounts
+from lab.machines.cman import control, judge, mounts, refusals
 from lab.machines.cman.course import Choices, Course
 from lab.machines.cman.deaths import Death, DeathCourse
 from lab.machines.cman.features import FEATURES, GFS2_LAYOUTS, NODES
@@ -29,6 +29,7 @@ def _options() -> argparse.Namespace:
     parser.add_argument("--daemons", type=Path, metavar="DIR", help="RHEL 6's etc and usr (default: stand-ins)")
     course = parser.add_mutually_exclusive_group()
     course.add_argument("--mounts", action="store_true", help="try to mount after each storage step; only roll back")
+    course.add_argument("--refusals", action="store_true", help="try hazards to data at both holds; only roll back")
     course.add_argument("--control", action="store_true", help="mount on both sides; succeed if the judge fails that")
     course.add_argument("--kill", type=int, metavar="SEED", help="kill the driver in each step, and only roll back")
     course.add_argument("--death", type=Death, choices=list(Death), help="lose an old node, and follow the advice")
@@ -46,14 +47,18 @@ def _options() -> argparse.Namespace:
         parser.error("--death takes only own-agent")
     if options.mounts and not set(options.features) <= set(GFS2_LAYOUTS):
         parser.error(f"--mounts takes only {', '.join(GFS2_LAYOUTS)}")
-    if not (options.daemons or options.mounts or options.control):
-        parser.error("the stand-ins serve only --mounts and --control; add one of them, or --daemons")
+    if options.refusals and options.features != refusals.FEATURES:
+        parser.error(f"--refusals takes {' '.join(refusals.FEATURES)}")
+    if not (options.daemons or options.mounts or options.refusals or options.control):
+        parser.error("the stand-ins serve only --mounts, --refusals and --control; add one of them, or --daemons")
     return options
 
 
 async def _play(site: Site, program: Callable[[], Program], options: argparse.Namespace) -> None:
     choices = Choices(options.kill, options.reset, not options.no_ports, options.pause)
     kind = StorageCourse if options.mounts else DeathCourse if options.death else Course
+    if options.refusals:
+        kind = refusals.RefusalCourse
     course = None if options.control else kind(site, program, choices)
     tasks = []
     try:

@@ -48,6 +48,7 @@ class Course:
         self._chance = None if choices.kill_seed is None else random.Random(choices.kill_seed)
         self._choices = choices
         self._killed: set[tuple[str, ...]] = set()
+        self._plan_options: list[str] = []
 
     async def roll_back(self) -> None:
         """Goes as far as the point of no return, and back."""
@@ -88,7 +89,7 @@ class Course:
         site = self._site
         order = ",".join(reversed(site.names))
         options = ["--ssh=root@node1", f"--ssh-config={site.workstation.ssh_config}", f"--order={order}"]
-        options += self._program.options
+        options += [*self._program.options, *self._plan_options]
         # A test start cannot see the file server that these services use.
         options += [f"--accept=test-start:{service.name}" for service in site.services if not service.storage]
         if not self._choices.probes_ports:

@@ -277,7 +277,9 @@ def _union(spans: list[Span]) -> list[Span]:
 def _reports(run: Run) -> Iterator[str]:
     is_measured = run.evidence.events("case")[0]["is_measured"]
     for name, paused, reported in _comparisons(run):
-        if reported is not None and (
+        if not paused and (reported is None or reported > BUSY_TOLERANCE):
+            yield f"wrong-report: the report has an interruption of {name} that its client did not have"
+        elif reported is not None and (
             abs(reported - paused) > TOLERANCE if is_measured else paused - reported > BUSY_TOLERANCE
         ):
             yield f"wrong-report: {name} paused for {paused:.1f} s, and the report has {reported:.1f} s"

@@ -3,13 +3,15 @@
 from lab.legacy.system import CLUSTER_CONF
 from lab.sweep.hazards import hazard as a
 from lab.sweep.hazards.hazard import ERASURE, SUCCESS, Hazard
-from lab.sweep.model.state import Part
+from lab.sweep.machines import DISK
+from lab.sweep.model.state import UUID, Part
 from lab.sweep.model.system import TEST_START
 
 STOP = r"node\d: clusvcadm -d"
 START = r"node2: crm_resource .*=Started"
 RESTART = r"node1: (clusvcadm -e|cman_tool version)"
 """rgmanager may start a service as soon as cluster.conf has it again."""
+UNDO = r"node2: crm_resource .*=Stopped"
 LEAVE = r"node\d: chkconfig \w+ off"
 JOIN = r"node\d: systemctl start corosync"
 RENAMING = r"node\d: tunegfs2 -o"
@@ -20,6 +22,8 @@ RETURNED = "shop rollback/stop-service"
 PARTS = (Part.VOLUME, Part.MOUNT, Part.ADDRESS, Part.DAEMON)
 DOWN = a.both(a.state(owner=None), a.inactive("node1", Part.DAEMON))
 FAILED_START = a.says(r"node\d: python3 .*test_start.launch", TEST_START.format("failed"))
+TWO_DISKS = "".join(f'{disk}: UUID="{UUID}"\n' for disk in (DISK, "/dev/sdz"))
+LAGGING = a.says("workstation: healthy", "lags\n", 1)
 
 OF_DATA = [
     *(Hazard(f"stopped-by-rgmanager/{part.value}", RELEASED, a.active("node1", part), START) for part in PARTS),
@@ -40,6 +44,12 @@ OF_DATA = [
     Hazard("published/still-listed", RELEASED, a.state(is_listed=True), START),
     Hazard("published/old-version", "script handover/disable-service", a.stuck("node1", "version"), START),
     Hazard("one-owner/mount", "shop handover", a.active("node2", Part.HIDDEN_MOUNT), STOP),
+    Hazard("one-owner/return", "shop rollback", a.active("node1", Part.HIDDEN_MOUNT), UNDO),
+    Hazard("one-disk/copy", "shop handover", a.says("node2: blkid -c /dev/null -s UUID /", TWO_DISKS), STOP),
+    Hazard("one-disk/return", "shop rollback", a.says("node1: blkid -c /dev/null -s UUID /", TWO_DISKS), UNDO),
+    Hazard("replication/return", "drbd rollback", a.says("node1: drbdadm dstate", "Diskless/UpToDate\n"), UNDO),
+    Hazard("healthy/handover", "shop handover", LAGGING, STOP),
+    Hazard("healthy-in-rollback/return", "shop rollback", LAGGING, UNDO),
     Hazard("inactive/address", "shop first/stage", a.active("node2", Part.ADDRESS), JOIN),
     Hazard("one-owner/volume", "shop first/stage", a.active("node2", Part.VOLUME), JOIN),
     Hazard("inactive/daemon", "script first/stage", a.active("node2", Part.DAEMON), JOIN),
@@ -72,6 +82,7 @@ OF_DATA = [
 ]
 
 OF_SERVICES = [
+    Hazard("rgmanager-runs/stopped", "shop rollback", a.inactive("node1", "rgmanager"), UNDO),
     Hazard("validation/invalid", "shop handover", a.says("node2: .*IPaddr2 validate-all", "no interface\n", 6), STOP),
     Hazard("test-start/handover", "shop handover", FAILED_START, STOP),
     Hazard("test-start/last-node", "script last/stage", FAILED_START, JOIN),

@@ -9,7 +9,9 @@ from lab.sweep.machines import DISK, NODES, Machines
 
 MOUNT = "/opt/data"
 UUID = "11111111-2222-3333-4444-555555555555"
-PROCESSES = {name: pid for pid, name in enumerate(("ccsd", "fenced", "clvmd", "qdiskd", "firewalld"), 5_000_000)}
+PROCESSES = {
+    name: pid for pid, name in enumerate(("ccsd", "fenced", "clvmd", "qdiskd", "firewalld", "rgmanager"), 5_000_000)
+}
 """No real process has so high an id."""
 SUPERBLOCK = 65536
 """The offset of struct gfs2_sb (linux/gfs2_ondisk.h)."""

@@ -1,4 +1,4 @@
-# rgmanager without a daemon: a service runs on the node that has started it, and is neither checked nor recovered.
+# rgmanager with an idle daemon: a service runs on the node that has started it, and is neither checked nor recovered.
 # shellcheck shell=bash source=lab/machines/cman/stand-ins/usr/lib/lab/cman.sh
 . /usr/lib/lab/cman.sh
 # Both nodes see it. It has a file for each node that runs rgmanager, and "STATE OWNER TIME" for each service.
@@ -30,15 +30,17 @@ read_resources() {
 
 # agent start|stop ELEMENT. Without force_unmount, a clusterfs stays mounted.
 agent() {
-    local element=$2 address device directory file group volume
+    local element=$2 address device directory file group volume replica
     get address address && get device device && get directory mountpoint
-    get file file && get group vg_name && get volume lv_name
+    get file file && get group vg_name && get volume lv_name && get replica resource
     case "$1 ${element%% *}" in
         'start ip')
             ip address replace "$address/24" dev vec0
             arping -qU -c 1 -I vec0 "$address"
             ;;
         'stop ip') ip address flush dev vec0 to "$address" ;;
+        'start drbd') drbdadm primary "$replica" ;;
+        'stop drbd') drbdadm secondary "$replica" ;;
         'start lvm') lvchange -ay "$group/$volume" ;;
         'stop lvm') lvchange -an "$group/$volume" ;;
         'start fs' | 'start clusterfs') mountpoint -q "$directory" || mount "$device" "$directory" ;;
