@@ -240,10 +240,6 @@ extension Bridge {
         proxies[side][node]?.votes = identity.votes
         // Clients have seen the whole node leave since that gap.
         _ = queues[side][node]?.takeGap()
-        // A kernel that is left alone does not tell them (membership.c:1855-1863@cman-kernel).
-        if side == .legacy, natives[side].count == 1, !identity.openPorts.isEmpty {
-            queues[side][node, default: SendQueue()].prependGap(on: identity.openPorts)
-        }
         proxies[side][node]?.state = .joining
         actions.append(.note(.proxy(node, .joining, side: side)))
         actions.append(.order(.admit(identity), on: side))

@@ -82,12 +82,6 @@ struct SendQueue: Sendable {
         for port in held.ports.filter(ports.contains) { held.take(port) }
     }
 
-    /// Messages for `ports` are missing before those that are queued now.
-    mutating func prependGap(on ports: Set<UInt8>) {
-        use(ports)
-        gaps[position, default: []].formUnion(ports)
-    }
-
     /// Messages may be missing after those that are queued now.
     mutating func appendDoubt() { doubts.insert(position + waiting.count) }
 

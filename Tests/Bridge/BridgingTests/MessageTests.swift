@@ -26,23 +26,6 @@ import Testing
         orders.compactMap { if case .send(_, let tag) = $0 { tag } else { nil } }
     }
 
-    @Test(arguments: [[1], [1, 2]] as [[UInt32]]) func theLastKernelIsToldOfTheGapWhenAProxyRejoins(kernels: [UInt32]) {
-        var bench = BridgeBench()
-        for node in kernels { bench.memberUp(node, on: .legacy) }
-        bench.memberUp(3, on: .totem)
-        bench.join(3, on: .legacy)
-        bench.report(.operational(true), from: .legacy)
-        bench.report(.listening(node: 3, port: 42, true), from: .totem)
-        bench.report(.proxy(3, .gone(.doubleIdentity)), from: .legacy)
-        while bench.phase(3, on: .legacy) != .joining, bench.now < .zero + .seconds(600) {
-            bench.advance(by: .seconds(1))
-        }
-        _ = bench.take()
-        bench.join(3, on: .legacy)
-        bench.report(.operational(true), from: .legacy)
-        #expect(bench.orders(to: .legacy).contains(.hidePorts([42], proxy: 3)) == (kernels.count == 1))
-    }
-
     @Test func aShortQueueIsAcknowledgedOnReceiptAndItsLossWouldBeAnnounced() {
         var bench = BridgeBench.upgrading()
         for receipt: UInt64 in 1...65 { bench.report(.message(message(1, receipt: receipt)), from: .legacy) }

@@ -8,15 +8,15 @@ import TotemWire
 
 /// Clients see a sender leave wherever they miss its messages (docs/upgrade/bridge.md#gaps).
 @Suite(.slow) struct GapTests {
-    /// Kernels 1 to 3 and ring nodes 4 and 5. Nodes 1 and 4 broadcast four times a second.
+    /// Up to three kernels, and ring nodes 4 and 5. Nodes 1 and 4 broadcast four times a second.
     private final class Streams {
         let lab: Lab
         var sent: UInt32 = 0
 
-        init(_ generation: TotemGeneration = .corosync3, adjust: (Lab) -> Void = { _ in }) {
-            lab = Lab(nodes: [1, 2, 3, 4, 5], isUDPU: false, generation: generation)
+        init(_ generation: TotemGeneration = .corosync3, kernels: UInt32 = 3, adjust: (Lab) -> Void = { _ in }) {
+            lab = Lab(nodes: Array(1...kernels) + [4, 5], isUDPU: false, generation: generation)
             adjust(lab)
-            for id: UInt32 in 1...3 { lab.startLegacy(id) }
+            for id in 1...kernels { lab.startLegacy(id) }
             lab.run(for: .seconds(70))
             for id: UInt32 in 4...5 { lab.startTotem(id) }
             lab.startBridge()
@@ -64,6 +64,16 @@ import TotemWire
         try streams.holes(from: 4, at: 2)
         let lost = Set(streams.lab.totem[5]?.lost ?? [])
         #expect(lost == (generation == .corosync3 ? [1, 2, 3] : []), "only a ring without a roll call keeps the votes")
+    }
+
+    /// A real kernel that is left alone reports no departure.
+    @Test(arguments: [1, 3] as [UInt32]) func aProxyThatRejoinsTheLastKernelClosesItsPorts(kernels: UInt32) throws {
+        let streams = Streams(kernels: kernels)
+        let closings = try #require(streams.lab.legacy[1]).closings.count
+        streams.lab.pauseBridge { streams.lab.run(for: .seconds(60)) }
+        streams.run(seconds: 90)
+        try streams.holes(from: 4, at: 1)
+        #expect(streams.lab.legacy[1]?.closings.dropFirst(closings).contains(4) == (kernels == 1))
     }
 
     @Test func legacyNodesStayOutOfTheGroupUntilAProxyIsBack() {

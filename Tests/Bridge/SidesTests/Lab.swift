@@ -27,6 +27,8 @@ final class Lab {
         var underWay = 0
         /// Every node that its member ever removed from its membership.
         var lost: [UInt32] = []
+        /// The sender of each PORTCLOSED.
+        var closings: [UInt32] = []
         /// The senders that it saw leave the cluster, the group or the port, by the length of its inbox then.
         var notices: [Int: Set<UInt32>] = [:]
         /// Barriers that it has passed.
@@ -551,7 +553,9 @@ final class Lab {
         case .memberDown(let member, _):
             legacy[id]?.lost.append(member.id)
             legacy[id]?.noteDeparture(of: member.id)
-        case .portClosed(let node, Self.port): legacy[id]?.noteDeparture(of: node)
+        case .portClosed(let node, Self.port):
+            legacy[id]?.closings.append(node)
+            legacy[id]?.noteDeparture(of: node)
         case .quorum(let quorum) where !quorum.isQuorate: legacy[id]?.quorumLosses += 1
         case .left: legacy[id]?.ended = true
         case .barrier(let name, .completed): legacy[id]?.barriers.append(name)

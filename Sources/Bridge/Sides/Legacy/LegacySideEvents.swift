@@ -19,6 +19,14 @@ extension LegacySide {
             }
             // A proxy that resumes has passed no barrier, so its predecessor's last message may still be repeated.
             if pendingMembership == nil { received.forgetRestored() }
+            // A kernel that is left alone does not tell its programs that the proxy had gone
+            // (membership.c:1855-1863@cman-kernel).
+            if pendingMembership == nil, natives.count == 1 {
+                for port in proxies[index].identity.openPorts.sorted() {
+                    proxies[index].announcedPorts.insert(port)
+                    call(index) { $0.announceClosed(port, at: now, into: &$1) }
+                }
+            }
             for sender in continuity.keys { continuity[sender]?.forgetNumber() }
             reports.append(.proxy(proxy, .member))
             if authority == index { prober.probeNow(at: now) }
