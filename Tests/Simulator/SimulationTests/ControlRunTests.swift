@@ -55,7 +55,10 @@ import VirtualNetworking
     /// A kernel rejoins while the bridge is stopped.
     @Test(.slow) func aLossThatTheControlRunRepeatsIsExcused() throws {
         let scenario = try scenario()
-        let result = scenario.run(seed: 7, script: scenario.script(seed: 300125), tap: nil)
+        let script = scenario.script(seed: 300125)
+        // Which seeds lose a kernel depends on every packet that the bridge sends.
+        let results = (UInt64(1)...100).lazy.map { scenario.run(seed: $0, script: script, tap: nil) }
+        let result = try #require(results.first { $0.kernelLoss != nil || !$0.violations.isEmpty })
         #expect(result.violations.isEmpty && result.kernelLoss == .withoutBridge)
     }
 
