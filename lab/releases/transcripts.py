@@ -44,6 +44,9 @@ WITHOUT_NODES = (
     "finish plan --json --settle 0 --timeout 1",
     "rollback plan --json --settle 0 --timeout 1",
 )
+FILE_UPDATE = "update the files that prepare.sh has restored"
+VERDICT_KEY = re.compile(r"\.(outages|interruptions|serviceInterruptions|notes)\[\]")
+"""What a result has only if a service was down."""
 FENCE_DELAY = "instance_attributes fence-node1 pcmk_delay_base=5s"
 """Lets the old node win a fence race during the last of these. 159edb5 needed --pacemaker to know that it has to."""
 QUERIES = ("healthy ", "check ", "check_health ")
@@ -259,7 +262,9 @@ def differences(point: Point, course: Course, released: Transcript, program: Pat
     keys = [key for key in keys if not key.startswith("output.") or "output.event: string" in now.keys]
     if course is Course.NO_NODES:
         # Whether a service on silent nodes has an outage is a verdict, and any of these gates can fail so early.
-        keys = [key for key in keys if not key.startswith(("outage.", "waiting.")) and ".outages[]" not in key]
+        # A resumed handover passes one before its first step.
+        optional = ("outage.", "waiting.", "step.")
+        keys = [key for key in keys if not key.startswith(optional) and not VERDICT_KEY.search(key)]
     expected = [*released.end, FENCE_DELAY] if course is Course.PLAN else released.end
     return [
         *(f"the JSON lacks {key}" for key in keys if key not in now.keys),
@@ -268,11 +273,16 @@ def differences(point: Point, course: Course, released: Transcript, program: Pat
     ]
 
 
+def _without_updates(value: object) -> object:
+    """A dry run lists the driver's own updates of files among the hooks, and a later release may make more of them."""
+    return [each for each in value if each != FILE_UPDATE] if isinstance(value, list) else value
+
+
 def compare(old: Exchange, new: Exchange) -> Iterator[str]:
     """What a user of `old` would miss in `new`."""
     if new.status != old.status:
         yield f"exit status {new.status}, not {old.status}"
-    if any(new.result.get(key) != value for key, value in old.result.items()):
+    if any(_without_updates(new.result.get(key)) != _without_updates(value) for key, value in old.result.items()):
         yield f"result {new.result}, not {old.result}"
     yield from (f"no step {step}" for step in old.steps if step not in new.steps)
     listed = iter(new.listed)
