@@ -57,6 +57,16 @@ import Testing
         }
     }
 
+    @Test func rollsBackANodeWhoseStopHasOnlyBeenJournalled() throws {
+        let cluster = try afterFirstNode(.bridge, size: 3)
+        cluster.onEntry = { [unowned cluster] in if $0.step == .stop { cluster.life = 0 } }
+        _ = try? cluster.driver().apply()
+        (cluster.onEntry, cluster.life) = ({ _ in }, .max)
+        try #require(cluster.journal.last?.step == .stop && cluster["n2"].hasCman)
+        let outcome = try cluster.driver().rollBack(nil)
+        #expect(outcome.outcome == .rolledBack && cluster.active(onNew: false) == all, "\(outcome.text)")
+    }
+
     @Test(.slow, arguments: shapes) func survivesAKillDuringTheRollback(_ method: UpgradePlan.Method, size: Int)
         throws
     {

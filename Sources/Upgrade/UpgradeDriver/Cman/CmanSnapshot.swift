@@ -10,6 +10,7 @@ enum CmanCondition: Sendable, Equatable {
     case hasFailed(String)
     case expectsMore(than: Int)
     case agentAnswers(String)
+    case isInCman(String, Bool)
     case hasActiveBridge(String)
     case awaitsFence(UpgradePlan.Node, by: String)
     case pacemakerHasFailures
@@ -22,6 +23,7 @@ enum CmanCondition: Sendable, Equatable {
         case .hasFailed(let service): "\(service) has failed"
         case .expectsMore: "cman still expects the node's votes"
         case .agentAnswers(let node): "\(node) answers"
+        case .isInCman(let node, let isIn): "cman \(isIn ? "still runs" : "has stopped") on \(node)"
         case .hasActiveBridge(let node): "\(node) has the active bridge"
         case .awaitsFence(let node, _): "its bridge waits to fence \(node.name)"
         case .pacemakerHasFailures: "an action has failed"
@@ -60,6 +62,7 @@ struct CmanSnapshot {
         case .hasFailed(let service): rgmanager[service]?.state == .failed
         case .expectsMore(let votes): !excessQuorum(over: votes).isEmpty
         case .agentAnswers(let node): survey[node] != nil
+        case .isInCman(let node, let isIn): (survey.cman[node]?.membership?.members[node] != nil) == isIn
         case .hasActiveBridge(let node): activeBridges[node] != nil
         case .awaitsFence(let node, let host): activeBridges[host]?.unfenced.contains(node.id) == true
         case .pacemakerHasFailures: cluster.nodesWithDC().first?.pacemaker.failures.isEmpty == false

@@ -150,7 +150,14 @@ struct CmanVisit {
         guard state.journal.stoppedNodes.contains(node.name) else { return [] }
         let isChanged = state.progress.changedSystems.contains(node.name)
         var steps = (isChanged ? [systemStep(.restoreSystem, .restoreSystem)] : []) + [boot]
-        steps.append(publishing(Step(.addNode, gates: [gate(.cman, [.cmanAnswers])]), stopped: [node]))
+        var addition = publishing(Step(.addNode, gates: [gate(.cman, [.cmanAnswers])]), stopped: [node])
+        // After an interrupted stop it may still be a member, and its ccsd would hand the former version back.
+        if !isChanged, state.restartsCCSD {
+            addition.actions =
+                publishing(Step(.addNode), returning: [node]).actions.when(.isInCman(node.name, true))
+                + addition.actions.when(.isInCman(node.name, false))
+        }
+        steps.append(addition)
         let storage = state.rejoiningStorage(node)
         let generation = state.cman.generation
         let release = own.secondAddress.map { shell(.removeAddress($0)) } ?? []
