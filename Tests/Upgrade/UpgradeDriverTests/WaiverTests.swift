@@ -14,6 +14,13 @@ import Testing
         return cluster
     }
 
+    @Test func findingsThatDifferOnlyAfterAColonHaveTheirOwnWaivers() {
+        let waivers = ["db: /a has another owner", "db: /b has another owner"].map {
+            Obstacle(.resource, node: "n1", $0).offering(.data).waiver
+        }
+        #expect(waivers[0] != waivers[1])
+    }
+
     @Test func coversOneFindingAndIsRecorded() throws {
         let cluster = try beforeHandover()
         cluster.editProbe = { _, resource, result in if resource != "web" { result.validation = 6 } }
@@ -78,7 +85,7 @@ import Testing
     @Test func namesItsFindingInWordsAndKeepsTheFormerName() throws {
         let text = "web is not valid (no such user): correct the system"
         let waiver = try #require(Obstacle(.resource, node: "n1", text).offering(.validation).waiver)
-        #expect(waiver.text == "validation:web-is-not-valid-no-such-user@n1")
+        #expect(waiver.text == "validation:web-is-not-valid-no-such-user-correct-the-system@n1")
         let former = try #require(Waiver(parsing: "validation:4c313914@n1"))
         #expect(
             Waivers([former]).covers(waiver) && !Waivers([former]).covers(Waiver(.validation, saying: "db", on: "n1"))

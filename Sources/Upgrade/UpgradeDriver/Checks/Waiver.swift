@@ -111,12 +111,7 @@ extension Obstacle {
     /// Advises the waiver of this finding alone, so its node must be set. A check that offers one has to go on looking
     /// after it, or the waiver would hide further findings.
     func offering(_ check: Check, of finding: String? = nil, _ lead: String = "; to override this, pass") -> Obstacle {
-        // The remedy follows the last colon.
-        let fact = text.ranges(of: ": ").last.map { String(text[..<$0.lowerBound]) }
-        return offering(
-            finding.map { Waiver(check, of: $0) } ?? Waiver(check, saying: text, fact: fact, on: node),
-            lead
-        )
+        offering(finding.map { Waiver(check, of: $0) } ?? Waiver(check, saying: text, on: node), lead)
     }
 
     func offering(_ waiver: Waiver, _ lead: String = "; to override this, pass") -> Obstacle {

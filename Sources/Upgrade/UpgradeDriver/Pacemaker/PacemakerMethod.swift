@@ -7,7 +7,7 @@ final class PacemakerMethod: MethodProcedure {
     var sightings: [String: String] = [:]
     /// The same just before their Pacemaker started, for a node that is lost before it has joined.
     var bootsBeforeJoin: [String: String] = [:]
-    /// When this run last set the ban of each returning copy.
+    /// The returning copies whose ban this run has set.
     var bannedCopies: Set<ReturningCopy> = []
     /// The result of a retreat during a hook. It ends the run once the visited node is back.
     var deferredOutcome: DriverOutcome?
