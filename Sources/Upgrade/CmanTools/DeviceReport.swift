@@ -59,6 +59,8 @@ package struct DeviceReport: Codable, Sendable, Equatable {
     package var mountedTables: [String] = []
     /// The writable devices of the device mapper.
     package var mappings: [String] = []
+    /// By path, as far as the disks have one.
+    package var wwids: [String: String] = [:]
 
     package init() {}
 
@@ -70,6 +72,7 @@ package struct DeviceReport: Codable, Sendable, Equatable {
             switch (row.first, row.count) {
             case ("mount", 2): mountedTables.append(row[1])
             case ("mapping", 2): mappings.append(row[1])
+            case ("wwid", 3): wwids[row[1]] = row[2]
             case ("device", 4): fileSystems.append(Device(row[2], name: row[3], isBusy: row[1] != "free"))
             case ("table", 4): gfs2.append(Device(row[2], name: row[3], isBusy: row[1] != "free"))
             case ("volume", 6):

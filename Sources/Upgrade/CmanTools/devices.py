@@ -35,6 +35,9 @@ LABEL_SECTORS = 4
 METADATA_IS_IGNORED = 1
 LONGEST_METADATA = 1 << 24
 DEVICES_FILE = "/etc/lvm/devices/system.devices"
+# The links of udev and multipath that have a disk's NAA identifier. Other serial numbers can differ between hosts.
+WWID_LINKS = ["/dev/disk/by-id/*", "/dev/mpath/*", "/dev/mapper/*"]
+WWID = re.compile(r"(?:wwn-0x|scsi-3|dm-uuid-(?:part\d+-)?mpath-3|3)([0-9a-f]{32}|[0-9a-f]{16})(?:-part\d+|p\d+)?$")
 
 
 def word(text):
@@ -240,6 +243,21 @@ def list_groups(groups, readable):
         if volume in owners:
             visibility = is_hidden_from_lvm(volume) and "hidden" or "visible"
             say("volume", visibility, path, volume, *owners[volume])
+    list_wwids([path for path, _ in volumes if path not in readable])
+
+
+def list_wwids(paths):
+    # type: (list[str]) -> None
+    """A copy of a disk has the same content, but another WWID."""
+    wwids = {}
+    for pattern in WWID_LINKS:
+        for link in glob.glob(pattern):
+            match = WWID.match(os.path.basename(link))
+            if match:
+                wwids[number(link)] = match.group(1)
+    for path in paths:
+        if number(path) and number(path) in wwids:
+            say("wwid", path, wwids[number(path)])
 
 
 def list_all(subjects):
@@ -247,6 +265,7 @@ def list_all(subjects):
     readable, shared = scan()
     uuids = [each for each in subjects if not re.match("gfs2$|mappings$|group:|/", each)]
     groups = [each[len("group:") :] for each in subjects if each.startswith("group:")]
+    list_wwids(readable)
     if groups:
         list_groups(groups, readable)
     if uuids and readable:
@@ -284,7 +303,8 @@ def find(old, new, wanted):
         say("absent")
 
 
-if sys.argv[1] == "list":
-    list_all(sys.argv[2:])
-else:
-    find(*sys.argv[2:])
+if __name__ == "__main__":
+    if sys.argv[1] == "list":
+        list_all(sys.argv[2:])
+    else:
+        find(*sys.argv[2:])

@@ -74,13 +74,15 @@ import Testing
     }
 
     enum DiskFault: CaseIterable {
-        case copy, copyOfVolume, namesake, noDisk, noVolume, notInDevicesFile
+        case copy, copyOfVolume, namesake, loneCopy, loneCopyOfVolume, noDisk, noVolume, notInDevicesFile
 
         var text: String {
             switch self {
             case .copy: "the file system of /m on /dev/sdb and /dev/sdz"
             case .copyOfVolume: "the physical volume p of my-vg on /dev/sdc and /dev/sdz"
             case .namesake: "a volume group my-vg on /dev/sdc and /dev/sdz"
+            case .loneCopy: "the file system of /m is on different disks"
+            case .loneCopyOfVolume: "the physical volume p of my-vg is on different disks"
             case .noDisk: "has no disk with the file system of /m"
             case .noVolume: "has no disk with the physical volume p"
             case .notInDevicesFile: "`lvmdevices --adddev /dev/sdc`"
@@ -95,6 +97,8 @@ import Testing
                 twin.path = "/dev/sdz"
                 if self == .namesake { (twin.id, twin.groupID) = ("q", "h") }
                 report.volumes.append(twin)
+            case .loneCopy: report.wwids["/dev/sdb"] = "6009"
+            case .loneCopyOfVolume: report.wwids["/dev/sdc"] = "6009"
             case .noDisk: report.fileSystems = []
             case .noVolume: report.volumes = []
             case .notInDevicesFile: for index in report.volumes.indices { report.volumes[index].isHidden = true }
@@ -107,7 +111,10 @@ import Testing
         let kernels = Kernels()
         let cluster = kernels.cluster
         for _ in 0..<(isRollback ? 2 : 1) { _ = try cluster.driver().apply() }
-        kernels.edit = { node, report in if node == (isRollback ? "n2" : "n1") { fault.apply(to: &report) } }
+        kernels.edit = { node, report in
+            report.wwids = ["/dev/sdb": "6001", "/dev/sdc": "6002"]
+            if node == (isRollback ? "n2" : "n1") { fault.apply(to: &report) }
+        }
         let isAmbiguous = [.copy, .copyOfVolume, .namesake].contains(fault)
         let driver = isAmbiguous ? careless(cluster) : cluster.driver()
         let outcome = try isRollback ? driver.rollBack(nil) : driver.apply()
@@ -125,6 +132,16 @@ import Testing
         kernels.edit = { node, report in if node == "n1" { DiskFault.copy.apply(to: &report) } }
         #expect(try careless(cluster).apply().seen.map(\.check) == [.oneDisk])
         #expect(cluster["n2"].active.contains("db") && cluster.started.isEmpty)
+    }
+
+    @Test func aNodeThatSeesOnlyACopyJoinsOnlyWithAWaiver() throws {
+        let kernels = Kernels()
+        let cluster = kernels.cluster
+        for _ in 0..<2 { _ = try cluster.driver().apply() }
+        kernels.edit = { node, report in report.wwids["/dev/sdb"] = node == "n2" ? "6009" : "6001" }
+        let waiver = try #require(cluster.driver(passing: true).apply().seen.first?.waiver)
+        #expect(waiver.text == "devices-known:copy-6001-6009" && cluster["n2"].units.isEmpty)
+        #expect(try cluster.driver(passing: true) { $0.accepted = Waivers([waiver]) }.apply().outcome == .upgraded)
     }
 
     @Test func aNodeWithACopyDoesNotJoin() throws {

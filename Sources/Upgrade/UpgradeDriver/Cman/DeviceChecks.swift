@@ -117,18 +117,23 @@ struct DeviceChecks {
                 let receivers = state.nodes(of: owner(of: index) == .old ? .new : .old).map(\.name)
                 let needsTools = state.storage(of: index).lockTables?.isEmpty == false
                 let tools = needsTools ? StorageChecks(snapshot: snapshot, site: site).missingTableTools() : []
-                return disks.copies + disks.gaps(on: receivers.isEmpty ? early : receivers) + tools
+                return disks.copies + disks.otherDisks + disks.gaps(on: receivers.isEmpty ? early : receivers) + tools
             }
     }
 
-    /// For nodes that can get the storage while no other node has to answer.
+    /// For nodes that can get the storage while no other node has to answer. Those that do show which disks are meant.
     func unfitDisks(of handovers: [Int], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
         let names = nodes.map(\.name)
-        let reports = ask(state.diskQuery(for: handovers), on: names)
+        let others = (state.oldNodes + state.newNodes).map(\.name).filter {
+            !names.contains($0) && snapshot.survey.failures[$0] == nil
+        }
+        let all = ask(state.diskQuery(for: handovers), on: names + others)
+        let reports = all.filter { names.contains($0.node) }
         return reports.obstacles { _ in [] }
             + handovers.flatMap { index in
                 let disks = DiskChecks(state: state, index: index, reports: reports.byNode)
                 return disks.copies + disks.gaps(on: names)
+                    + DiskChecks(state: state, index: index, reports: all.byNode).otherDisks
             }
     }
 

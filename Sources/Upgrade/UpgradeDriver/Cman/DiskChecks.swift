@@ -20,6 +20,28 @@ struct DiskChecks {
         }
     }
 
+    /// A node that sees only a copy has no twin to show it. Arrays that mirror each other rightly have two WWIDs.
+    var otherDisks: [Obstacle] {
+        var wwids: [String: [String: [String]]] = [:]
+        var replicated: Set<String> = []
+        for (node, report) in reports.sorted(by: { $0.key < $1.key }) {
+            for disk in disks(in: report) where disk.paths.count == 1 && !disk.isGroup {
+                if disk.paths[0].hasPrefix(Self.replica) { replicated.insert(disk.subject) }
+                guard let wwid = report.wwids[disk.paths[0]] else { continue }
+                wwids[disk.subject, default: [:]][wwid, default: []].append(node)
+            }
+        }
+        return wwids.filter { $1.count > 1 && !replicated.contains($0) }.sorted { $0.key < $1.key }.map {
+            subject,
+            seen in
+            let disks = seen.map { "\($0) on \(Phrase.list($1))" }.sorted()
+            let text =
+                "\(subject) is on different disks, whose WWIDs are \(Phrase.list(disks)): map the same one to all"
+            let waiver = Waiver(.devicesKnown, saying: "copy \(seen.keys.sorted().joined(separator: " "))")
+            return Obstacle(.resource, text).final.offering(waiver, "; if the arrays mirror each write, pass")
+        }
+    }
+
     /// What `receivers` lack of the disks that the other nodes see. One of them can change a lock table for all.
     func gaps(on receivers: [String]) -> [Obstacle] {
         let own = receivers.compactMap { node in reports[node].map { (node: node, disks: disks(in: $0)) } }
@@ -49,6 +71,8 @@ struct DiskChecks {
         var users: [String] = []
         /// Whether a node sees it even while another one uses it, unlike a logical volume or a device of DRBD.
         var isDirect: Bool
+        /// A volume group has the path of any of its disks.
+        var isGroup = false
     }
 
     private static let replica = "/dev/drbd"
@@ -75,7 +99,7 @@ struct DiskChecks {
         for (group, users) in state.volumeGroups(of: index) {
             let volumes = report.volumes.filter { $0.group == group }
             let namesakes = Dictionary(grouping: volumes, by: \.groupID).values.map { $0[0].path }
-            disks.append(Disk(subject: "a volume group \(group)", paths: namesakes, isDirect: false))
+            disks.append(Disk(subject: "a volume group \(group)", paths: namesakes, isDirect: false, isGroup: true))
             disks += Dictionary(grouping: volumes, by: \.id).map { id, copies in
                 let paths = copies.map(\.path)
                 let isDirect = !paths.contains { $0.hasPrefix(Self.replica) }
