@@ -27,6 +27,7 @@ def line(
     sample: str | None = None,
     limits: Mapping[str, int] | None = None,
     prerequisite: str | None = None,
+    greets: bool = False,
 ) -> str:
     """The service has a file system at MOUNT, the address, and the primitive `application`.
 
@@ -37,7 +38,7 @@ def line(
     elements = "".join(f'<group id="{name}">{content}</group>' for name, content in groups.items())
     start = {
         "groups": [{"id": name, "mounts": [MOUNT], "sample": sample, "startLimits": limits or {}} for name in groups],
-        "ports": [{"address": address, "number": port, "delay": PORT_DELAY} for port in ports],
+        "ports": [{"address": address, "number": port, "delay": PORT_DELAY, "greets": greets} for port in ports],
         "source": {"text": {"_0": f"<cib>{elements}</cib>"}},
     }
     envelope = {

@@ -20,6 +20,13 @@ runuser -u postgres -- {PROGRAMS}/initdb --no-sync --no-locale --wal-segsize=1 {
 echo "listen_addresses = '*'" >> {MOUNT}/pg/postgresql.conf
 truncate -s 1T {MOUNT}/pg/base/1/huge {MOUNT}/dump
 """
+GREETER = """
+import socket, sys
+server = socket.create_server(("", 21))
+while True:
+    with server.accept()[0] as client:
+        client.sendall(sys.argv[1].encode() + b"\\r\\n")
+"""
 
 
 class TestStarts(unittest.TestCase):
@@ -46,10 +53,10 @@ class TestStarts(unittest.TestCase):
         self.assertEqual(list(self.host.path("/run").glob("ringbridge-*")), [])
         return request.result(output.text + output.errors)
 
-    def init_script(self, name: str, start: str) -> str:
+    def init_script(self, name: str, start: str, stop: str = ":") -> str:
         """Returns its primitive. Its status and its stop always succeed."""
         path = self.host.path(f"/etc/init.d/{name}")
-        path.write_text(f'#!/bin/sh\n[ "$1" = start ] || exit 0\n{start}\n')
+        path.write_text(f'#!/bin/sh\n[ "$1" != stop ] || {stop}\n[ "$1" = start ] || exit 0\n{start}\n')
         path.chmod(0o755)
         return request.primitive(f"lsb:{name}")
 
@@ -99,6 +106,22 @@ class TestStarts(unittest.TestCase):
         self.assertRegex(self.script(f"grep kept {MOUNT}/file && echo changed > {MOUNT}/file"), "^passed")
         self.assertEqual(self.shell(f"cat {copy}/file"), "kept\n")
 
+    def test_a_greeting_that_is_an_error_fails(self) -> None:
+        self.host.path("/etc/greet").write_text(GREETER)
+        for text, verdict in (("220 version 3", "^passed"), ("500 OOPS", '^failed .*:21 greets with "500 OOPS"')):
+            script = self.init_script("app", f"python3 /etc/greet '{text}' &", stop="pkill -f etc/greet")
+            self.assertRegex(self.ask(request.line(script, ADDRESS, [21], greets=True)), verdict)
+
+    def test_a_sample_keeps_an_id_that_an_old_tarfile_would_spoil(self) -> None:
+        self.shell(f"mkdir -p {MOUNT}/nfs; chown 4294967294:16777216 {MOUNT}/nfs")
+        sample = self.shell(f'python3 -c "$0" "" {MOUNT}', SAMPLER.read_text()).split()[0]
+        script = self.init_script("app", f"[ $(stat -c %u:%g {MOUNT}/nfs) = 4294967294:16777216 ]")
+        self.assertRegex(self.ask(request.line(script, ADDRESS, sample=sample)), "^passed")
+
+    def test_a_limit_of_the_isolation_is_no_fault_of_the_service(self) -> None:
+        self.assertRegex(self.script("mount -t tmpfs none /mnt"), "^hindered . a test start may not mount")
+        self.assertRegex(self.script("bash -c ': > /dev/tcp/192.0.2.1/389'"), "^hindered . .* no other host")
+
     def test_a_call_of_systemd_has_no_verdict(self) -> None:
-        self.assertRegex(self.script("systemctl start dbus"), "^unknown . it calls systemd")
+        self.assertRegex(self.script("systemctl start dbus"), "^hindered . it calls systemd")
         self.assertRegex(self.ask(request.line(request.primitive("systemd:dbus"), ADDRESS)), "^unsuited . dbus is a")

@@ -158,6 +158,7 @@ struct DriverOptions: ParsableArguments {
         options.directory = plan.directory
         options.takesOver = takeOver
         options.accepted = overrides.accepted
+        options.isAttended = !json && DriverDisplay.isInteractive
         return options
     }
 
@@ -195,7 +196,11 @@ struct DriverOptions: ParsableArguments {
                     outcome.notes.append("The report could not be written: \(error).")
                 }
             }
-            throw json ? outcome : driver.abridging(outcome)
+            guard !json else { throw outcome }
+            if outcome.hasFindingsAboutServices, let name = try? directory.saveFindings(of: outcome) {
+                outcome.findingsFile = "\(directory.path)/\(name)"
+            }
+            throw driver.abridging(outcome)
         }
     }
 

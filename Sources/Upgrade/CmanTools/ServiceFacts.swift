@@ -13,6 +13,14 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
         package var uuid: String?
         package var label: String?
         package var type: String?
+        /// The SELinux context of its root.
+        package var context: String?
+
+        /// The kernel shows these types for a file without a label.
+        package var isLabelled: Bool {
+            let type = context?.split(separator: ":").dropFirst(2).first
+            return type != nil && type != "file_t" && type != "unlabeled_t"
+        }
 
         package var isShare: Bool { !device.hasPrefix("/dev/") }
 
@@ -148,7 +156,8 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
             device: String(device),
             uuid: value("UUID"),
             label: value("LABEL"),
-            type: value("TYPE")
+            type: value("TYPE"),
+            context: value("CONTEXT")
         )
     }
 

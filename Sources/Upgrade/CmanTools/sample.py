@@ -20,6 +20,8 @@ ENTRIES_PER_DIRECTORY = 400
 # A larger directory has so many entries that even their names would take long to read.
 DIRECTORY_BYTES = 1 << 20
 SECONDS_PER_PASS = 3
+# Before Python 2.5, tarfile has only seven octal digits for an id, and spoils a larger one.
+ID_LIMIT = 8**7
 # data.py reads the lists in this directory.
 NOTES = "/run/ringbridge-sample"
 # A clean stop would have removed these.
@@ -139,12 +141,18 @@ def read(path):
         os.close(descriptor)
 
 
+def has_large_id(status):
+    # type: (os.stat_result) -> bool
+    return not (0 <= status.st_uid < ID_LIMIT and 0 <= status.st_gid < ID_LIMIT)
+
+
 def add(archive, path, status, content):
     # type: (tarfile.TarFile, str, os.stat_result, bytes) -> None
     member = tarfile.TarInfo(path.lstrip("/"))
     member.mode = stat.S_IMODE(status.st_mode)
-    member.uid = status.st_uid
-    member.gid = status.st_gid
+    if not has_large_id(status):
+        member.uid = status.st_uid
+        member.gid = status.st_gid
     member.mtime = max(0, int(status.st_mtime))
     member.size = len(content)
     if stat.S_ISDIR(status.st_mode):
@@ -202,7 +210,9 @@ def main(programs, mounts):
         except OSError:
             omitted.append(path)
     directories = [path for priority, _, path, _ in entries if priority == 0]
+    large = [(status, path) for _, _, path, status in entries if has_large_id(status)]
     notes = {
+        "owners": ["%d %d %s" % (status.st_uid % 2**32, status.st_gid % 2**32, path) for status, path in large],
         "omitted": omitted,
         "used": working_directories(programs, mounts),
         "postgresql": [path for path in directories if is_postgresql(path)],

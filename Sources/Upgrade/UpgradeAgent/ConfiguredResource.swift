@@ -36,7 +36,7 @@ package struct ConfiguredResource: Equatable, Sendable {
     package var needsLocks: Bool { mount != nil && self["fstype"] == "gfs2" || self["vg_access_mode"] == "lvmlockd" }
 
     /// For a resource under ocf:rgmanager:wrapper, the native one that would run the same program or mount.
-    var unwrapped: ConfiguredResource {
+    package var unwrapped: ConfiguredResource {
         var native = self
         switch self["rgmanager_type"] {
         case "script":

@@ -45,6 +45,8 @@ struct NodeSystem {
         return (0..<Int(list.gl_pathc)).compactMap { list.gl_pathv[$0].map { String(cString: $0) } }
     }
 
+    var enforcesSELinux: Bool { text("/sys/fs/selinux/enforce")?.hasPrefix("1") == true }
+
     /// The output of a command that succeeds.
     func output(_ words: String...) -> String? { run(words, false).flatMap { $0.status == 0 ? $0.output : nil } }
 

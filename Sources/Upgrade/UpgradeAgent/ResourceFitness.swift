@@ -32,7 +32,7 @@ struct ResourceFitness {
             case "apache": documentRoot(of: resource)
             default: []
             }
-        return own + (resource.needsLocks ? lockRecovery : [])
+        return own + labels(of: resource) + (resource.needsLocks ? lockRecovery : [])
             + (resource == members.first ? owners + unmanagedDatabases : [])
     }
 
@@ -94,6 +94,18 @@ struct ResourceFitness {
     }
 
     // MARK: Data
+
+    /// Pacemaker's daemons are confined, unlike those of a test start, and then cannot read data without a label.
+    private func labels(of resource: ConfiguredResource) -> [Mismatch] {
+        guard system.enforcesSELinux, resource["options"]?.contains("context=") != true,
+            let own = facts.fileSystems.first(where: { $0.mount == resource.mount ?? resource["mountpoint"] }),
+            !own.isShare, !own.isLabelled
+        else { return [] }
+        let text =
+            "SELinux is enforcing, and \(own.mount) has no label: label its files with `chcon -R` on the node that "
+            + "has it mounted, or add context= to the parameter options of \(resource.id)"
+        return [Mismatch(.system, text)]
+    }
 
     private var owners: [Mismatch] {
         let managed = facts.databases.filter { isManaged($0.kind) }.map(\.directory.uid)

@@ -21,6 +21,11 @@ package enum Sandbox {
     /// The scripts enforce the time limit themselves, so that it also holds without this process.
     private static let grace = 30
 
+    /// For `plan`: why no node will be able to give `group` a test start; nil if any can.
+    package static func obstruction(to group: TestStart.Group, in cib: CIBElement) -> String? {
+        try? SandboxJob(TestStart([group], in: .live), cib: cib, on: "", isPlanned: true).obstruction
+    }
+
     static func run(_ request: TestStart, cib: String, on node: String) throws -> TestStart.Result {
         let job = try SandboxJob(request, cib: CIBElement(cib), on: node)
         if let reason = job.obstruction { return TestStart.Result(.unsuited, reason) }

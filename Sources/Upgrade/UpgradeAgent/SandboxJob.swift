@@ -44,12 +44,14 @@ struct SandboxJob: Encodable {
     private(set) var services: [Service] = []
     private var addresses: [String] = []
     private var allowsLeftovers = false
+    private let enforcesSELinux = NodeSystem().enforcesSELinux
     /// What a pass will not cover.
     private(set) var omissions: [String] = []
     /// Why the service cannot be tested at all.
     private(set) var obstruction: String?
 
-    init(_ request: TestStart, cib: CIBElement, on node: String) throws(Obstacle) {
+    /// `isPlanned` stands for a node that does not exist yet, and will get each of the services' scripts.
+    init(_ request: TestStart, cib: CIBElement, on node: String, isPlanned: Bool = false) throws(Obstacle) {
         let resources = ConfiguredResource.all(in: cib, on: node)
         self.node = node
         timeLimit = request.timeLimit
@@ -60,8 +62,11 @@ struct SandboxJob: Encodable {
                 throw Obstacle(.stepFailed, "the CIB lacks the group \(group.id)")
             }
             element.children += cib.descendants("template")
-            let methods = ResourceProbes.methods(in: element, on: "")
+            var methods = ResourceProbes.methods(in: element, on: "")
             let members = resources.filter { methods[$0.id] != nil }
+            for member in members where isPlanned && member.standard == "service" {
+                methods[member.id] = .agent(path: "/etc/init.d/\(member.type)")
+            }
             let (service, excluded) = Self.service(group, members, methods)
             services.append(service)
             addresses += members.compactMap { $0["ip"] }
@@ -124,6 +129,8 @@ struct SandboxJob: Encodable {
             ports = []
         } else if ports.isEmpty {
             omissions.append("whether it answers, because no TCP port of it is known")
+        } else {
+            omissions.append("any request of a client")
         }
     }
 }

@@ -13,7 +13,10 @@ import Testing
 
         func directory(of node: String) -> String { "/plan/systems/\(node)" }
         func omissions(of node: String) -> [String]? { ["/opt/large"] }
-        func lacks(of node: String, for services: [String]?) -> [String] { missing }
+        func lacks(of node: String, for services: [String]?) -> [SystemLack] {
+            missing.map { SystemLack(of: "service:db", $0, remedy: "repeat", commands: ["groupmod -g 25 named"]) }
+        }
+        func filesLeftBehind() -> [String] { ["service:db: not restored: /etc/cron.d/db"] }
 
         func take(of nodes: [String], owners: [String: String]) -> [String: String] {
             calls += nodes.map { "take \($0)" }
@@ -52,6 +55,14 @@ import Testing
         try #require(try cluster.driver().apply().reason == .firstNode)
         records.missing = ["three"]
         #expect(try cluster.driver().apply().gate == .handover && cluster.active(onNew: false) == all)
+    }
+
+    @Test func theAdministratorIsToldTheCommandsAndTheFilesThatRemain() throws {
+        records.missing = ["a gid"]
+        #expect(try cluster.driver().apply().text.contains("a gid: run `groupmod -g 25 named`"))
+        records.missing = []
+        for _ in 0..<2 { _ = try cluster.driver(passing: true).apply() }
+        #expect(try cluster.driver().finish(restarts: false).text.contains("not restored: /etc/cron.d/db."))
     }
 
     @Test func aServiceStopsOnlyOnceItsFilesAreUpToDate() throws {

@@ -99,6 +99,35 @@ import Testing
         #expect(requests.contains { $0.name == "gfs2@n1" } == cloneHasApplication)
     }
 
+    @Test func oneDecisionAboutTheIsolationCoversEveryNodeButNoOtherFault() throws {
+        let hindered = AgentReply.testStart(.init(.hindered, "a test start reaches no other host"))
+        replies = ["db@n1": hindered, "db@n2": hindered, "db@n3": .testStart(Self.failure)]
+        try #require(apply().reason == .firstNode)
+        let outcome = try apply()
+        #expect(Set(outcome.seen.map(\.waiver?.text)) == ["test-start:db"] && !outcome.text.contains("failed its"))
+        let waivers = Waivers(outcome.seen.compactMap(\.waiver))
+        try #require(cluster.driver { $0.accepted = waivers }.apply().reason == .pointOfNoReturn)
+        #expect(try apply().seen.map(\.waiver?.text) == ["test-start:db@n3"])
+        replies["db@n3"] = hindered
+        #expect(try apply().outcome == .upgraded)
+    }
+
+    @Test func aFailureHasOneBlockForEachServiceAndTheRestInAFile() throws {
+        let logs = ["no my.cnf", "aborting", "the third line"]
+        let failure = AgentReply.testStart(.init(.failed, "its start exits with 1", details: logs))
+        replies = ["db@n1": failure, "db@n2": failure, "web@n2": failure]
+        var hold = try apply()
+        hold.findingsFile = "plan/file"
+        #expect(hold.text.contains("will stop a handover:\n\nservice:db on n1\n  no my.cnf\n"), "\(hold.text)")
+        var outcome = try apply()
+        outcome.findingsFile = "plan/file"
+        let block = "\n  no my.cnf\n  aborting\n  Its test start has failed, because its start exits with 1.\n\n"
+        #expect(outcome.text.contains("service:db on n1 and n2\(block)service:web on n2\(block)plan/file"))
+        for text in [logs[2], "--accept test-start:web@n2"] {
+            #expect(outcome.findingsInFull.contains(text) && !outcome.text.contains(text) && !hold.text.contains(text))
+        }
+    }
+
     @Test func whatCannotRunInIsolationIsNamed() throws {
         replies["web@n1"] = .testStart(.init(.unsuited, "it is a unit"))
         #expect(try apply().notes.contains("Not tested: service:web on n1, because it is a unit."))

@@ -28,7 +28,7 @@ final class MockSystem {
         ln -s ../run var/run
         touch dev/null dev/urandom boot.sh etc/login.defs
         cp -P /etc/alternatives/awk etc/alternatives
-        for tool in useradd usermod groupadd groupmod chpasswd; do cp /usr/sbin/$tool usr/sbin; done
+        for tool in useradd usermod groupadd groupmod chpasswd killall5; do cp /usr/sbin/$tool usr/sbin; done
         printf '%s\\n' root:x:0:0::/root:/bin/sh nobody:x:65534:65534::/:/bin/false > etc/passwd
         printf '%s\\n' root:x:0: nogroup:x:65534: > etc/group
         echo 'root:*:1::::::' > etc/shadow

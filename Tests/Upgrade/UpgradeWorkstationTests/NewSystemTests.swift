@@ -199,6 +199,29 @@ import UpgradeDriver
         #expect(mismatches(of: Self.mount, on: system(outputs), facts).count == count)
     }
 
+    @Test(
+        arguments: [
+            ("1", "?", "", 1), ("1", "system_u:object_r:file_t:s0", "", 1), ("0", "?", "", 0), (nil, "?", "", 0),
+            ("1", "system_u:object_r:postgresql_db_t:s0", "", 0), ("1", "?", "noatime,context=a:b:c", 0),
+        ] as [(String?, String, String, Int)]
+    )
+    func underSELinuxTheDataNeedsALabel(mode: String?, context: String, options: String, count: Int) {
+        var storage = ServiceStorage()
+        storage.mounts = ["/m"]
+        let facts = ServiceFacts(of: storage, answers: [ShellAnswer(listing: "/dev/sdb\n CONTEXT=\"\(context)\"")])
+        let system = system(files: ["/sys/fs/selinux/enforce": mode].compactMapValues(\.self))
+        let mount = resource("Filesystem", ["directory": "/m", "options": options])
+        #expect(mismatches(of: mount, on: system, facts).count { $0.contains("has no label") } == count)
+    }
+
+    @Test(arguments: [("service", "shop", false), ("systemd", "shop", true), ("ocf", "VirtualDomain", true)])
+    func thePlanKnowsWhichServicesGetNoTestStart(standard: String, type: String, getsNone: Bool) throws {
+        let cib = try CIBElement(
+            #"<cib><group id="g"><primitive id="r" class="\#(standard)" type="\#(type)"/></group></cib>"#
+        )
+        #expect((Sandbox.obstruction(to: .init("g"), in: cib) != nil) == getsNone)
+    }
+
     @Test(arguments: [
         ("Configuration file /var/lib/pgsql/data/postgresql.conf doesn't exist", true),
         ("Configuration file [/etc/app/app.conf] not found.", true),

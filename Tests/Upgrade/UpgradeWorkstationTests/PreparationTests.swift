@@ -1,3 +1,4 @@
+import EngineKit
 import Glibc
 import LinuxRuntime
 import Reporting
@@ -54,7 +55,7 @@ import UpgradeDriver
         let lack = "the fence agent /usr/sbin/fence_ilo4 is missing or not executable"
         let answer = try shop.prepare()
         #expect(answer.status == 1 && answer.output.contains("FAILED: \(lack)"))
-        #expect(try shop.lacks() == ["for fencing, \(lack)"])
+        #expect(try shop.lacks() == [lack])
     }
 
     @Test func theScriptNamesAProgramWithoutItsLoaderAndMissingHostKeys() throws {
@@ -67,6 +68,109 @@ import UpgradeDriver
         let unfit = notes.filter { $0.contains("cannot run") }
         #expect(unfit.count == 1 && unfit[0].contains("/opt/till/bin/old cannot run without /lib/ld-absent.so.2"))
         #expect(notes.contains { $0.contains("no host key") })
+        #expect(try !shop.prepare().output.contains("is prepared"))
+    }
+
+    @Test func eachFileOfTheSiteIsRestoredOrNamed() throws {
+        let shop = try RecordedShop()
+        for old in [shop.oak, shop.elm] {
+            try old.must(
+                """
+                printf '%s\\n' '. /etc/cluster/till.sh' 'cat /etc/aliases /etc/cluster/cluster.conf' >> /etc/init.d/till
+                put /etc/cluster/till.sh PORT=7000; put /etc/aliases 'orders: ann'; put /etc/shells /bin/sh
+                put /etc/cron.d/nightly '0 1 * * * root /usr/local/bin/close-day'
+                put /usr/local/bin/close-day '#!/bin/sh' 'cp /srv/shared/books /tmp'
+                put /var/spool/cron/till '0 2 * * * true'; put /etc/logrotate.d/shop '/var/log/till.log {' '}'
+                put /etc/security/limits.d/90.conf 'till - nofile 16384'
+                put /etc/cron.d/other '0 3 * * * root /srv/shared2/tiller # till'
+                """
+            )
+        }
+        try shop.new.must("put /etc/aliases 'root: admin'; put /etc/init.d/till new; put /etc/shells /bin/bash")
+        try #require(try shop.record() == [:])
+        try prepare(shop)
+        for path in ["/etc/aliases", "/etc/cluster/till.sh"] { #expect(shop.new[path] == shop.oak[path]) }
+        #expect(shop.new["/etc/init.d/till"]?.contains("sendfax") == true)
+        #expect(shop.new["/etc/cluster/cluster.conf"] == nil && shop.new["/etc/shells"] == "/bin/bash\n/bin/sh\n")
+        let left = [
+            "/etc/cron.d/nightly", "/etc/logrotate.d/shop", "/etc/security/limits.d/90.conf",
+            "/usr/local/bin/close-day", "/var/spool/cron/till",
+        ]
+        let archive = "\(shop.recorder.directory(of: "oak"))/etc.tar"
+        #expect(
+            try shop.recorder.filesLeftBehind() == [
+                "service:till: not restored, and saved in \(archive): \(Phrase.list(left))"
+            ]
+        )
+        let members = try ClusterTool.output(of: "tar", ["-tf", archive], timeout: .seconds(120))
+        #expect(left.allSatisfy { members.contains(".\($0)\n") && shop.new[$0] == nil })
+    }
+
+    /// That is normal on a RHEL that is not registered yet. rpm could not replace a directory /etc/init.d by its link.
+    @Test func aRunWithoutRepositoriesSpoilsNoLaterOne() throws {
+        let shop = try RecordedShop()
+        try #require(try shop.record() == [:])
+        try shop.new.must("rmdir /etc/init.d; cd /usr/local/bin; mv dnf registered; put ./dnf '#!/bin/sh' 'exit 1'")
+        let answer = try shop.prepare()
+        #expect(answer.status == 1 && answer.output.contains("the later steps have not run"), "\(answer.output)")
+        try shop.new.must("[ ! -e /etc/init.d ]; mkdir /etc/init.d; mv /usr/local/bin/registered /usr/local/bin/dnf")
+        try prepare(shop)
+        #expect(try shop.lacks() == [] && shop.new["/etc/shadow"]?.contains("ann:$6$") == true)
+    }
+
+    @Test func anAccountGetsItsPasswordInTheRunAfterAFailure() throws {
+        let shop = try RecordedShop()
+        try #require(try shop.record() == [:])
+        try shop.new.must("put /usr/local/sbin/chpasswd '#!/bin/sh' 'exit 1'")
+        #expect(try shop.prepare().status == 1)
+        try shop.new.must("rm /usr/local/sbin/chpasswd")
+        try prepare(shop)
+        #expect(shop.new["/etc/shadow"]?.contains("ann:$6$") == true)
+    }
+
+    /// It calls what RHEL 6's does (rc.d/init.d/functions:19, 134 and 356 in initscripts, rhel6-branch).
+    @Test func redHatsFunctionsWorkWithoutRedHatsTools() throws {
+        let shop = try RecordedShop()
+        for old in [shop.oak, shop.elm] {
+            try old.must(
+                #"""
+                put /etc/rc.d/init.d/functions '[ "$CONSOLETYPE" ] || CONSOLETYPE=$(/sbin/consoletype)' \
+                    'runs() { usleep 1000; pidof -c -m -o $$ -o %PPID -x "$1"; }'
+                """#
+            )
+        }
+        try #require(try shop.record() == [:])
+        try prepare(shop)
+        let output = try shop.new.must(
+            #"""
+            put /tmp/till '#!/bin/bash' '. /etc/init.d/functions' '[ "$2" ] && sleep 900' 'runs "$1" || echo stopped'
+            /tmp/till till forever & until pidof sleep > /dev/null; do :; done
+            /tmp/till till; [ "$(/tmp/till sleep)" = "$(pidof sleep)" ]
+            """#
+        )
+        #expect(output == "stopped\n")
+    }
+
+    @Test func aPackageWithoutFilesHidesNoOtherFromRHEL5sRPM() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must(
+            "sed -i 's/^echo package hylafax/echo package gpg-pubkey 1-1; printf \"(none)\"; &/' /usr/local/bin/rpm"
+        )
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.recorder.store.records(of: ["oak"])["oak"]?.survey.packages["hylafax"] == "5.5-1")
+    }
+
+    @Test func thePrintedCommandsGiveAGroupTheIdThatTheScriptLeavesAlone() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must("usermod -aG till ann; install -d -g till -m 770 /srv/shared/zones")
+        try #require(try shop.record() == [:])
+        try shop.new.must("install -g sudo /dev/null /opt/sudoers")
+        try prepare(shop)
+        let commands = try shop.later.lacks(of: "elm", for: nil).flatMap(\.commands)
+        try #require(commands.count == 2)
+        try shop.new.must(commands.joined(separator: "\n"))
+        #expect(try shop.lacks() == [])
+        #expect(try shop.new.must("stat -c '%G' /opt/sudoers /var/lib/till; id -g till") == "sudo\nroot\n27\n")
     }
 
     @Test func onlyAKnownAgentIsLookedForInThePackageOfAllAgents() {
@@ -195,8 +299,8 @@ import UpgradeDriver
             for name in ./opt/app/link/a ./opt/app/../other/b /opt/other/c ./opt/other/d ./opt/app/planted/e \
                 ./etc/fstab ./srv/shared/f ./opt/admins ./opt/app/good; do add file $name; done
             for tree in /opt/app /opt/app/link/a /etc/fstab /srv; do
-                python3 /tmp/copy/new_files.py restore /tmp/a.tar --replace $tree --add /opt/admins \
-                    --shared /srv/shared > /dev/null && echo accepted $tree
+                python3 /tmp/copy/new_files.py restore /tmp/a.tar $tree --shared /srv/shared > /dev/null &&
+                    echo accepted $tree
             done
             find /opt /srv ! -type d ! -type l -printf '%p %m %s\n' | sort
             """#

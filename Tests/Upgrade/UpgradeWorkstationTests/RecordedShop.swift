@@ -117,6 +117,6 @@ struct RecordedShop {
     }
 
     func lacks() throws -> [String] {
-        try later.lacks(of: "elm", for: nil).map { $0.replacing("for service:till, ", with: "") }
+        try later.lacks(of: "elm", for: nil).map(\.text)
     }
 }

@@ -17,11 +17,12 @@ describe_volume() {
     answer yes
 }
 
-# Prints the device, and then what blkid knows. Its cache may be stale.
+# Prints the device, what blkid knows, and SELinux's label if there is one. The cache of blkid may be stale.
 describe_mount() {
     find_mount "$1" || unknown 'it is not mounted'
     printf '%s\n' "$device"
     case $device in /dev/*) need blkid && blkid -c /dev/null "$device" ;; esac
+    stat -L -c ' CONTEXT="%C"' "$1" 2> /dev/null
     answer yes
 }
 

@@ -20,8 +20,8 @@ LINE_LENGTH = 2000
 LINES_PER_SOURCE = 3
 EXIT_REASON = "ocf-exit-reason:"
 COMPLAINT = re.compile(
-    r"error\b|fatal|fail|emerg|denied|not permitted|no such|not found|not exist|cannot|can't|could ?n.t|unable|invalid"
-    r"|unknown|\bbad\b|refused|unreachable|read-only|no space|missing",
+    r"(?<!-W)error\b|fatal|fail|emerg|denied|not permitted|no such|not found|not exist|cannot|can't|could ?n.t"
+    r"|unable|invalid|unknown|\bbad\b|refused|unreachable|read-only|no space|missing",
     re.IGNORECASE,
 )
 NOISE = re.compile(
@@ -31,7 +31,17 @@ NEEDS_NODE = re.compile(
     r"not been booted with systemd|Failed to connect to .*bus|Running in chroot"
     r"|not connect to (the )?(CIB|cluster|controller|attrd|pacemaker)",
 )
-NO_NETWORK = re.compile(r"unreachable|No route to host|name resolution|HTTP 5\d\d")
+# A line with one of these words says why, and any other only that something has failed.
+CAUSE = re.compile(
+    r"denied|not permitted|no such|not found|not exist|unknown|invalid|in use|refused|unreachable|read-only|missing",
+    re.IGNORECASE,
+)
+# By what a test start lacks, the messages that this leads to.
+LIMITS = {
+    "a test start reaches no other host": r"unreachable|No route to host|name resolution|HTTP 50[234]",
+    "a test start reaches no other daemon": r"(?i)connect.*(\.sock\b|\.s\.PGSQL|127\.0\.0\.1|localhost)",
+    "a test start may not mount, or change the kernel": r"\b(u?mount|modprobe|insmod|sysctl|chrt):|/proc/sys/",
+}
 FAILED_CALL = re.compile(r'(\w+)\([^"]*"([^"]+)"(.*) = -1 (E\w+) \((.*)\)')
 
 
@@ -132,18 +142,28 @@ def in_trace() -> List[str]:
     return complaints(lines) + distinct(calls)[-LINES_PER_SOURCE:]
 
 
-def circumstances(request: Fields, text: str) -> List[str]:
-    """How the sandbox differs from the node, as far as `text` suggests that it matters."""
+def cause_first(lines: List[str]) -> List[str]:
+    return sorted(lines, key=lambda line: not CAUSE.search(line))
+
+
+def faults_of_node(request: Fields, text: str) -> List[str]:
+    """What the sandbox reveals about the node, as far as `text` suggests that it matters."""
     found = [
         f"{path} will be gone after a reboot, because /etc/tmpfiles.d does not name it"
         for path in runtime.lost_at_boot(request["runtime"], text)
     ]
-    found += [f"the file system {path} is full" for path in request["full"]]
-    found += [f"a test start cannot see the file system {path}" for path in request["hidden"] if path + "/" in text]
-    omitted = [path for path in data.noted("omitted") if path in text and not is_below(path, request["copied"])]
+    return found + [f"the file system {path} is full" for path in request["full"]]
+
+
+def limits_of_test(request: Fields, text: str) -> List[str]:
+    """How the sandbox differs from the node, as far as `text` suggests that it matters."""
+    found = [f"a test start cannot see the file system {path}" for path in request["hidden"] if path + "/" in text]
+    absences = "\n".join(line for line in text.splitlines() if not re.search("denied|not permitted", line))
+    omitted = [path for path in data.noted("omitted") if path in absences and not is_below(path, request["copied"])]
     found += [f"the sample of the storage lacks all or part of {path}" for path in omitted[:1]]
-    if NO_NETWORK.search(text):
-        found.append("a test start reaches no other host")
+    found += [limit for limit, signs in LIMITS.items() if re.search(signs, text)]
+    if request["enforcesSELinux"] and "denied" in text:
+        found.append("the sample and /run have no SELinux labels in a test start")
     if "No space left" in text:
         found.append(f"a test start may write {request['memory'] >> 21} MiB")
     return found

@@ -39,6 +39,9 @@ def install(service: Fields, request: Fields) -> None:
     options = ["--numeric-owner", "--keep-directory-symlink", "--delay-directory-restore", "--no-wildcards"]
     options += ["--anchored"] + ["--exclude=" + path.lstrip("/") for path in kept]
     run("tar", "-xp", "-f", "-", "-C", "/", *options, data=gzip.decompress(base64.b64decode(service["sample"])))
+    for uid, gid, path in (owner.split(" ", 2) for owner in noted("owners")):
+        if os.path.lexists(path) and not is_below(path, kept):
+            os.lchown(path, int(uid), int(gid))
     types = [member["parameters"].get("rgmanager_type", member["type"]) for member in service["members"]]
     for directory in noted("mysql8"):
         # On GFS2, it may be the database of another service.

@@ -1,10 +1,12 @@
 """Probes TCP ports from a node. It runs on Python 2.3, which RHEL 4 has, and on every later version.
 
 Arguments: SECONDS, then ADDRESS PORT KIND for each port. It probes for SECONDS, or with 0 until all ports have answered.
-A port of the kind `http` is then also asked for its status. `PortRound` reads the output.
+A port of the kind `http` is then also asked for its status. If the kind is a number, the port gets so many seconds for
+a greeting. `PortRound` reads the output.
 """
 
 import errno
+import re
 import select
 import socket
 import struct
@@ -19,6 +21,9 @@ ICMP_PROTOCOLS = {socket.AF_INET: 1, socket.AF_INET6: 58}
 # Where an error quotes the ports of the packet that caused it. IPv4 delivers two IP headers, and IPv6 one long one.
 QUOTED_PORTS = slice(48, 52)
 ICMP_LIMIT = 1000
+# The replies 4xx and 5xx of SMTP, FTP and NNTP, and the first words with which other servers turn a client away.
+REFUSAL = re.compile(r"(?i)[45]\d\d\b|\W*(err|error|bye|no|bad|fail\w*|fatal|oops|denied|traceback|\w+ denied)\b")
+QUOTED_LENGTH = 160
 
 
 def create(address, kind):
@@ -120,6 +125,21 @@ def http_status(address, port):
     return "open"
 
 
+def greeting(address, port, seconds):
+    # type: (str, int, float) -> str
+    """Only text counts. MySQL, whose greeting is binary, blocks a host that hangs up on it too often."""
+    try:
+        sock = create(address, socket.SOCK_STREAM)
+        sock.settimeout(seconds)
+        sock.connect((address, port))
+        line = str(re.sub("[^ -~]", "\0", sock.recv(1024).decode("latin-1").strip().split("\n")[0].strip()))
+    except socket.error:
+        return "open"
+    if REFUSAL.match(line):
+        return "error=" + re.sub("[ \0*]", "_", line[:QUOTED_LENGTH])
+    return line and "\0" not in line[:4] and "greeting" or "open"
+
+
 def main(arguments):
     # type: (list[str]) -> None
     seconds = int(arguments[0])
@@ -134,6 +154,8 @@ def main(arguments):
         for index, (address, port, kind) in enumerate(ports):
             if kind == "http" and results[index] == "open":
                 results[index] = http_status(address, port)
+            elif kind.isdigit() and results[index] == "open":
+                results[index] = greeting(address, port, int(kind))
             if is_local(address):
                 results[index] += "*"
         print("%.3f %s" % (offset, " ".join(results)))

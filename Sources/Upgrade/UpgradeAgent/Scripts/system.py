@@ -22,6 +22,7 @@ class Verdict(enum.Enum):
 
     PASSED = "passed"
     FAILED = "failed"
+    HINDERED = "hindered"
     UNKNOWN = "unknown"
     UNSUITED = "unsuited"
 

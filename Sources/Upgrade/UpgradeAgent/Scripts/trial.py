@@ -21,6 +21,9 @@ MEMORY_POLL_SECONDS = 0.5
 SETTLE_SECONDS = 2
 EXIT_SECONDS = 10
 TRACE_SECONDS = 10
+# A server may first look the client's name up, which only times out here.
+GREETING_SECONDS = 40
+REFUSALS = 25
 DETAILS = 8
 AGENT_LOGS = ("/var/log/rgmanager-wrapper", "/var/log/cluster")
 
@@ -45,7 +48,6 @@ class Trial:
         self._listeners = set(network.listeners())
         self._logs = causes.Logs(request)
         self._output = f"{HOME}/{service['id']}.output"
-        self._own_seconds = 0.0
 
     def start(self) -> None:
         for member in self._service["members"]:
@@ -68,7 +70,7 @@ class Trial:
         if not self._request["allowsLeftovers"] and not wait_until(lambda: not self._processes(), EXIT_SECONDS):
             names = ", ".join(sorted(set(self._processes().values())))
             raise self._failure(f"processes outlive its stop: {names}")
-        return Outcome(Verdict.PASSED, f"its own start and stop took {self._own_seconds:.0f} s")
+        return Outcome(Verdict.PASSED, "")
 
     def _call(self, member: Fields, action: str, seconds: float, tracer: Sequence[str] = ()) -> Optional[int]:
         """Runs the agent as pacemaker-execd would. Returns None if it has not ended in time."""
@@ -93,10 +95,7 @@ class Trial:
 
     def _require(self, member: Fields, action: str) -> None:
         seconds = member["startLimit"] if action == "start" else member["otherLimit"]
-        began = time.monotonic()
         status = self._call(member, action, seconds)
-        if action != "monitor":
-            self._own_seconds += time.monotonic() - began
         if status != 0:
             fault = f"has not ended within {seconds:.0f} s" if status is None else f"exits with {status}"
             raise self._failure(f"the {action} of {member['id']} {fault}", None if action == "stop" else member)
@@ -105,18 +104,30 @@ class Trial:
         def fault() -> Optional[str]:
             if probe.probe([(port["address"], port["number"], "tcp")]) != ["open"]:
                 return "does not answer"
+            if port.get("greets"):
+                return self._greeting_fault(port)
             answer = probe.http_status(port["address"], port["number"]) if port.get("statuses") else "open"
             return None if answer == "open" or int(answer) in port["statuses"] else f"answers with HTTP {answer}"
 
-        seconds = started + port["delay"] - time.monotonic()
-        wait_until(lambda: not fault() or not self._processes(), seconds, probe.INTERVAL)
-        text = fault()
-        if text:
+        def is_settled() -> bool:
+            faults.append(fault())
+            # A server that is still starting may refuse its first clients, but does not need minutes for that.
+            refusals = sum("greets" in (each or "") for each in faults)
+            return not faults[-1] or not self._processes() or refusals > REFUSALS
+
+        faults: List[Optional[str]] = []
+        wait_until(is_settled, started + port["delay"] - time.monotonic(), probe.INTERVAL)
+        if faults[-1]:
             heard = sorted(f"{address}:{number}" for address, number in set(network.listeners()) - self._listeners)
-            summary = f"{port['address']}:{port['number']} {text}"
-            if heard and "HTTP" not in text:
+            summary = f"{port['address']}:{port['number']} {faults[-1]}"
+            if heard and faults[-1] == "does not answer":
                 summary += f", and the service listens on {', '.join(heard[:DETAILS])}"
             raise self._failure(summary, None if heard else self._service["members"][-1])
+
+    def _greeting_fault(self, port: Fields) -> Optional[str]:
+        answer, _, text = probe.greeting(port["address"], port["number"], GREETING_SECONDS).partition("=")
+        faults = {"open": "is open, but sends no greeting", "error": f'greets with "{text.replace("_", " ")}"'}
+        return faults.get(answer)
 
     def _require_use_of_storage(self) -> None:
         """With its package's configuration, a server would start well on an empty local directory."""
@@ -160,30 +171,29 @@ class Trial:
         if suspect and is_subject and not has_own_log and shutil.which("strace") and self._end_processes():
             self._call(suspect, "start", TRACE_SECONDS, causes.TRACER)
             traced = causes.in_trace()
-        details = causes.distinct(causes.distinct(details)[: max(3, DETAILS - len(traced))] + traced)
-        details += causes.circumstances(self._request, "\n".join([summary] + details))
-        if needs:
-            return Outcome(Verdict.UNKNOWN, f"it calls systemd or Pacemaker, and without them {summary}", details)
-        return Outcome(Verdict.FAILED, summary, details)
+        details = causes.cause_first(causes.distinct(details))[: max(3, DETAILS - len(traced))]
+        details = causes.cause_first(causes.distinct(details + traced))
+        text = "\n".join([summary] + details)
+        faults = causes.faults_of_node(self._request, text)
+        limits = ["it calls systemd or Pacemaker"] if needs else causes.limits_of_test(self._request, text)
+        if needs or (limits and not faults):
+            return Outcome(Verdict.HINDERED, f"{limits[0]}, and {summary}", details + limits[1:])
+        return Outcome(Verdict.FAILED, summary, faults + details)
 
 
 def examine(request: Fields) -> None:
     causes.collect_syslog()
     runtime.imitate(request["runtime"])
     absent: List[str] = []
-    began = time.monotonic()
     for service in request["services"][:-1]:
         try:
             Trial(request, service).start()
         except Outcome:
             absent.append(f"{service['id']}, on which it depends, did not start in this test")
-    prelude = time.monotonic() - began
     try:
         trial = Trial(request, request["services"][-1])
         trial.start()
         outcome = trial.judge()
-        if len(request["services"]) > 1:
-            outcome.summary += f", and the start of what it depends on {prelude:.0f} s"
     except Outcome as failure:
         outcome = failure
         outcome.details += absent
@@ -196,7 +206,7 @@ def watch_memory(limit: int) -> None:
         time.sleep(MEMORY_POLL_SECONDS)
         used = sum(int(status_fields(f"/proc/{pid}/smaps_rollup").get("Pss", 0)) for pid in processes())
         if used << 10 > limit:
-            Outcome(Verdict.UNKNOWN, f"it needs more than the {limit >> 20} MiB that the node can spare").report()
+            Outcome(Verdict.HINDERED, f"it needs more than the {limit >> 20} MiB that the node can spare").report()
 
 
 def supervise(request: Fields) -> None:

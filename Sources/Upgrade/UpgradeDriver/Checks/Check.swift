@@ -67,13 +67,13 @@ package final class Check: Sendable {
         self.init(known, parts: known.parts, evaluate: known.evaluate)
     }
 
-    private convenience init(_ base: Check, parts: [Check], evaluate: @escaping Evaluation) {
+    private convenience init(_ base: Check, phase: Phase? = nil, parts: [Check], evaluate: @escaping Evaluation) {
         self.init(
             base.name,
             requires: base.requirement,
             remedy: base.remedy,
             risk: base.risk,
-            phase: base.phase,
+            phase: phase ?? base.phase,
             parts: parts,
             evaluate: evaluate
         )
@@ -82,8 +82,8 @@ package final class Check: Sendable {
     package static func named(_ name: some StringProtocol) -> Check? { all.first { $0.name == name } }
 
     /// The same requirement where other evidence must show it, such as on a node with cman.
-    func variant(parts: [Check] = [], evaluate: @escaping Evaluation) -> Check {
-        Check(self, parts: parts, evaluate: evaluate)
+    func variant(phase: Phase? = nil, parts: [Check] = [], evaluate: @escaping Evaluation) -> Check {
+        Check(self, phase: phase, parts: parts, evaluate: evaluate)
     }
 }
 

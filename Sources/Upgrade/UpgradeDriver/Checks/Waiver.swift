@@ -117,6 +117,7 @@ extension Obstacle {
     func offering(_ waiver: Waiver, _ lead: String = "; to override this, pass") -> Obstacle {
         var obstacle = found(by: waiver.check)
         obstacle.waiver = waiver
+        obstacle.brief = brief ?? [text]
         obstacle.text += "\(lead) \(waiver.option)"
         return obstacle
     }

@@ -10,11 +10,13 @@ struct PortState: Sendable {
     var view: PortView
     /// Why a node that was asked has not probed it.
     var failure: Obstacle?
+    /// Whether the probe has waited for the greeting that the port had at `plan`.
+    var mustGreet = false
 
     /// Nil if it is unknown. The owner's view does not stand in for a node that has failed to answer.
     var answer: PortRound.Answer? { failure == nil ? view.answer : view.remote?.answer }
 
-    var isServed: Bool { answer.map(port.serves) == true }
+    var isServed: Bool { mustGreet ? answer == .greeting : answer.map(port.serves) == true }
 
     var endpoint: Endpoint { address.endpoint(of: port) }
 
@@ -32,12 +34,14 @@ struct PortState: Sendable {
             switch answer {
             case .status(let code):
                 "answered `HEAD /` with \(port.status ?? 0) at `plan`, and now with \(code): read the web server's log"
+            case .error(let text): "greeted its clients at `plan`, and now says \"\(text)\": read the server's log"
+            case .open, .greeting: "greeted its clients at `plan`, and is now only open: read the server's log"
             case _ where view.local?.connects == true:
                 "answers there, but no longer from \(observer): check the firewall, and the address's interface"
             case .refused:
                 "answered at `plan`, and now refuses \(observer): check that \(port.program ?? "the application") "
                     + "runs, and listens on that address and port"
-            case .silent, .open:
+            case .silent:
                 "answered at `plan`, and now does not answer \(observer): check the address, and the firewall"
             }
         let text = "\(subject) \(fault); if that is intended, pass --ignore-port \(Shell.word(endpoint.text))"
@@ -48,11 +52,22 @@ struct PortState: Sendable {
 extension UpgradeSite {
     /// Any two nodes include one without the address, and a third helps to tell a node's fault from the service's.
     private static var observerLimit: Int { 3 }
+    /// In seconds. A server may first look its client's name up.
+    private static var greetingTime: Int { 15 }
 
-    /// Probes the ports of `running`, each of which comes with its owner.
-    func probe(_ running: [(address: ServiceAddress, owner: String)], from nodes: [String]) -> [PortState] {
+    /// Probes the ports of `running`, each of which comes with its owner. A server logs each connection that has waited
+    /// for its greeting, so the surveys do without.
+    func probe(
+        _ running: [(address: ServiceAddress, owner: String)],
+        from nodes: [String],
+        withGreetings: Bool = false
+    ) -> [PortState] {
         let targets = running.flatMap { address, _ in
-            address.ports.map { PortTarget(address.endpoint(of: $0), asksStatus: $0.status != nil) }
+            address.ports.map { port in
+                var target = PortTarget(address.endpoint(of: port), asksStatus: port.status != nil)
+                if withGreetings, port.greets == true { target.greetingTime = Self.greetingTime }
+                return target
+            }
         }
         guard !targets.isEmpty else { return [] }
         var rounds: [PortRound] = []
@@ -67,7 +82,9 @@ extension UpgradeSite {
             address.ports.map { port in
                 let view = PortView(of: address.endpoint(of: port), in: rounds)
                 let failure = failures.first { $0.node != owner } ?? (rounds.isEmpty ? failures.first : nil)
-                return PortState(address: address, port: port, owner: owner, view: view, failure: failure)
+                var state = PortState(address: address, port: port, owner: owner, view: view, failure: failure)
+                state.mustGreet = withGreetings && port.greets == true
+                return state
             }
         }
     }

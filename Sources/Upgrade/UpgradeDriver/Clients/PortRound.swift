@@ -3,6 +3,8 @@ package struct PortTarget: Codable, Sendable, Equatable {
     package var endpoint: Endpoint
     /// Whether it also gets a request over HTTP.
     package var asksStatus: Bool
+    /// For how many seconds it may take to greet; nil if no connection is completed for that.
+    package var greetingTime: Int?
 
     package init(_ endpoint: Endpoint, asksStatus: Bool = false) {
         self.endpoint = endpoint
@@ -16,6 +18,9 @@ public struct PortRound: Codable, Sendable, Equatable {
         case open, refused, silent
         /// Of a web server.
         case status(Int)
+        case greeting
+        /// A greeting that turns the client away.
+        case error(String)
 
         package var connects: Bool { self != .refused && self != .silent }
     }
@@ -67,12 +72,16 @@ public struct PortRound: Codable, Sendable, Equatable {
     }
 
     private static func result(_ word: Substring) -> Result? {
+        let errorPrefix = "error="
         let isLocal = word.hasSuffix("*")
         let answer: Answer? =
             switch word.dropLast(isLocal ? 1 : 0) {
             case "open": .open
             case "refused": .refused
             case "silent": .silent
+            case "greeting": .greeting
+            case let text where text.hasPrefix(errorPrefix):
+                .error(String(text.dropFirst(errorPrefix.count)).replacing("_", with: " "))
             case let code: UInt16(code).map { .status(Int($0)) }
             }
         return answer.map { Result($0, isLocal: isLocal) }

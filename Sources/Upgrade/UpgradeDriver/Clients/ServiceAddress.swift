@@ -43,6 +43,8 @@ package struct ServiceAddress: Codable, Sendable, Equatable {
         package var program: String?
         /// How a web server answered `HEAD /`.
         package var status: Int?
+        /// Whether its server has greeted each node, with a text that is no error. Only a move from cman asks.
+        package var greets: Bool?
 
         package init(_ number: UInt16, program: String? = nil) {
             self.number = number
@@ -50,6 +52,14 @@ package struct ServiceAddress: Codable, Sendable, Equatable {
         }
 
         package var isOfWebServer: Bool { program.map(Self.webServers.contains) == true }
+
+        /// The others are known to wait for their client, or to count a client that hangs up as an error.
+        package var mayGreet: Bool { program.map(Self.promptPrograms.union(Self.webServers).contains) != true }
+
+        /// All that its check can show.
+        var evidence: String {
+            "port \(number) \(greets == true ? "greets" : status == nil ? "is open" : "answers `HEAD /`")"
+        }
 
         /// Not every site has a page at /, so an error counts only if it is worse than the one at `plan`.
         func serves(with answer: PortRound.Answer) -> Bool {

@@ -20,7 +20,7 @@ extension CmanMethod: MethodAdvice {
             + "that run hands over \(Phrase.shortList(state.services(of: later).map(\.name) + storage))."
     }
 
-    func trial(of first: String, before next: UpgradePlan.Node) -> (advice: String, notes: [String])? {
+    func trial(of first: String, before next: UpgradePlan.Node) -> FirstTrial? {
         let advice =
             "Check \(first) and its CIB. Do not start a service there yourself, and do not mount its storage.\n"
         var tasks = (cman.uncheckedTasks ?? []).map { "Not checked: \($0)." }
@@ -31,7 +31,7 @@ extension CmanMethod: MethodAdvice {
             )
         }
         // What the first new system lacks, the others will lack too.
-        return (advice, tasks + notesOnUpgradedNodes())
+        return FirstTrial(advice: advice, notes: tasks, findings: lacksOfUpgradedNodes())
     }
 
     // MARK: The point of no return
@@ -96,6 +96,12 @@ extension CmanMethod: MethodAdvice {
 
     func addNotes(to outcome: inout DriverOutcome) {
         if !outcome.interruptions.isEmpty { outcome.notes.append("\(Interruption.caveat).") }
+        if !driver.untried.isEmpty {
+            outcome.notes.append(
+                "Not checked: whether clients can use \(Phrase.list(driver.untried)). "
+                    + "No request was tried, because there is no hook serving."
+            )
+        }
         if outcome.outcome == .upgraded { outcome.notes += failoverResults + unprovenPlacements }
     }
 
@@ -107,13 +113,14 @@ extension CmanMethod: MethodAdvice {
     }
 
     var remainingTasks: [String] {
-        cman.services.flatMap(\.databaseTasks) + unprovenPlacements.map { "\($0) Move it there as a test." }
+        cman.services.flatMap(\.databaseTasks) + unprovenPlacements.map { "\($0) Test a move there." }
             + tasksAfterBridge + tasksAfterRecords
     }
 
     private var tasksAfterRecords: [String] {
         guard cman.hasRecords == true else { return [] }
-        return [
+        let files = (try? site.systemRecords()?.filesLeftBehind()) ?? ["The records cannot be read"]
+        return files.map { "\($0)." } + [
             "On each node, review the files that the preparation has set aside in "
                 + "/var/lib/cluster-preparation/replaced.",
             "Once you no longer need the old systems' files, delete /var/lib/cluster-preparation on each node, "

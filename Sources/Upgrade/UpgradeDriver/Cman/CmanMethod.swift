@@ -83,12 +83,29 @@ final class CmanMethod: MethodProcedure {
             do { try runSteps(of: phase) } catch let failure as DriverOutcome {
                 throw try returnServices(of: index, after: failure)
             }
+            reportHandover(index)
         case .handBack(let index) where !isRollingBack && cancelsReturn(index):
             try runSteps(of: phase) { handover(index).cancellation }
         case .handBack(let index) where !isRollingBack:
             throw try handBack(index, after: DriverOutcome(.failed, "An earlier handover was being undone."))
         case .handBack(let index): try runReturn(index)
         default: try runSteps(of: phase)
+        }
+    }
+
+    /// Says exactly what has been checked. An open port is no served client.
+    private func reportHandover(_ index: Int) {
+        let owners = driver.lastOpening?.snapshot.cman?.owners ?? [:]
+        let hasHook = site.hooks.contains(.serving) && !options.accepted.contains(.serving)
+        for service in state.services(of: [index]) {
+            guard let owner = owners[service.name] else { continue }
+            let ports = driver.checkedAddresses.filter { $0.service == service.name }.flatMap(\.ports)
+            let evidence = ports.isEmpty ? ["its monitors pass"] : ports.map(\.evidence)
+            let request = hasHook ? "The hook serving has succeeded" : "No request was tried"
+            let text = "runs \(service.name): \(Phrase.shortList(evidence)). \(request)"
+            site.report(DriverEvent(event: .notice, time: site.now, node: owner, text: text))
+            driver.testStarts.forget(service.name, on: owner)
+            if !hasHook { driver.untried.append(service.name) }
         }
     }
 

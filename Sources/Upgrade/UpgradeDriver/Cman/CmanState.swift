@@ -91,6 +91,12 @@ struct CmanState {
         return journal.released.contains(handover) ? .pacemaker : .neither
     }
 
+    func addressesThatGreet(of services: [CmanPlan.Service]) -> [ServiceAddress] {
+        plan.serviceAddresses.filter { address in
+            services.contains { $0.name == address.service } && address.ports.contains { $0.greets == true }
+        }
+    }
+
     /// What must hold before a step that cannot be undone at once.
     var baseline: [Check] { [.servicesRunOnEitherSide] + (plan.hasPorts ? [.portsAsPlanned] : []) }
 

@@ -25,12 +25,14 @@ extension HandoverChecks {
         for service in enabled {
             guard let node = snapshot.cluster.instances?.first(where: { $0.resource == service.resources.first })?.node
             else { continue }
-            let group = checks.group(of: service, with: try checks.facts(of: service, on: node))
+            let facts = try checks.facts(of: service, on: node)
+            let group = checks.group(of: service, with: facts)
             let results = try site.ask(.probeGroups(GroupProbe([group], .fitness)), on: node, for: \.asProbes)
             let faults = service.faults(in: results) { ($1.mismatches ?? []).filter { $0.kind == .data }.map(\.text) }
             obstacles += faults.map {
                 Obstacle(.resource, node: node, "after the hook convert-data, \($0)").final.offering(.data)
             }
+            obstacles += service.uncheckedParts(in: results, on: node, of: .data) + service.gaps(in: facts)
         }
         return obstacles
     }

@@ -102,6 +102,8 @@ extension Check {
 
     static let portsOnTrial = ports.variant { try $0.snapshot.silentPorts(onTrial: $0.handover.has) }
 
+    static let greetings = ports.variant(phase: .probe) { try $0.handover.wrongGreetings() }
+
     static let servingAfterHandover = serving.variant {
         try $0.ask(.serving, about: $0.handover.owners).map { $0.lasting(HandoverChecks.servingTime) }
     }

@@ -214,6 +214,16 @@ struct HandoverChecks {
 
     func has(_ port: PortState) -> Bool { services.contains { $0.name == port.address.service } }
 
+    func wrongGreetings() -> [Obstacle] {
+        let owners = snapshot.owners
+        let running = state.addressesThatGreet(of: services).compactMap { address in
+            owners[address.service].map { (address: address, owner: $0) }
+        }
+        return site.probe(running, from: snapshot.cluster.observers, withGreetings: true).compactMap {
+            $0.obstacle?.lasting(state.plan.startLimit ?? Self.servingTime).about($0.address.service)
+        }
+    }
+
     /// The nodes that run the services.
     var owners: [UpgradePlan.Node] {
         let owners = snapshot.owners

@@ -153,6 +153,7 @@ struct HandoverProcedure {
     private func trial(on side: ClusterSide) -> GateDefinition {
         var checks: [Check] = [side == .new ? .monitored : .startedByRgmanager]
         if state.plan.hasPorts { checks.append(side == .new ? .portsOnTrial : .portsAfterReturn) }
+        if !state.addressesThatGreet(of: services).isEmpty { checks.append(.greetings) }
         if hooks.contains(.serving) { checks.append(.servingAfterHandover) }
         var trial = gate(side == .new ? .trial : .recover, checks + state.oneOwner)
         trial.duration = .settle

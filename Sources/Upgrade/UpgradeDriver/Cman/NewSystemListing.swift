@@ -20,14 +20,10 @@ extension CmanMethod {
         return outcome
     }
 
-    /// For the first hold and the dry run.
-    func notesOnUpgradedNodes() -> [String] {
-        lacksOfUpgradedNodes().map { "This will stop a handover. \($0.sentence)." }
-    }
-
     private var pendingHandovers: [Int] { cman.handovers.indices.filter { !state.journal.released.contains($0) } }
 
-    private func lacksOfUpgradedNodes() -> [Obstacle] {
+    /// Also for the first hold and the dry run.
+    func lacksOfUpgradedNodes() -> [Obstacle] {
         let fitness = Check.validation.variant(parts: Check.fitToTakeOver.parts) { try $0.handover.invalidOnNewNodes() }
         let checks = state.prepared + [fitness, .testStart]
         let gates = pendingHandovers.map { GateDefinition(.handover, checks, subject: .stage($0)) }
@@ -76,7 +72,7 @@ extension Driver {
         guard let method = method as? CmanMethod, !progress.hasEnded, progress.visit == nil,
             progress.cman.handover == nil, !method.state.newNodes.isEmpty
         else { return nil }
-        let findings = method.notesOnUpgradedNodes()
+        let findings = method.lacksOfUpgradedNodes().map(\.warningOfHandover)
         return testStarts.notes + findings
     }
 }

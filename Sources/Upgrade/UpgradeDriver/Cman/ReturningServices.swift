@@ -16,8 +16,10 @@ extension CmanMethod {
         guard state.journal.handover?.started.contains(.disableService) == true, !state.oldNodes.isEmpty else {
             return failure
         }
-        // This test start follows a conversion that has succeeded, and the old server could damage its result.
-        if failure.gate == .trial, failure.seen.contains(where: { $0.check == .testStart }) {
+        // These follow a conversion that has succeeded, and the old server could damage its result.
+        if failure.gate == .trial,
+            failure.seen.contains(where: { $0.check == .testStart || $0.check == .data && $0.isOf(problem: .unknown) })
+        {
             var outcome = failure
             let warning = "The data is converted, so the services stay down instead of returning to rgmanager."
             outcome.remedy = [warning, failure.remedy].compactMap(\.self).joined(separator: "\n")

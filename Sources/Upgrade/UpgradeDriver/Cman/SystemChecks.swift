@@ -95,18 +95,11 @@ struct SystemChecks {
         let addresses =
             accepted.contains(.firewall) ? [] : state.plan.serviceAddresses.filter { $0.service == service.name }
         let blocked = nodes.flatMap { node in addresses.flatMap { blockedPorts(of: $0, on: node) } }
-        guard let facts, !nodes.isEmpty else { return faults + blocked }
-        return faults + blocked + Self.gaps(in: facts, of: service)
-    }
-
-    /// What was not measured has not been compared.
-    private static func gaps(in facts: ServiceFacts, of service: CmanPlan.Service) -> [Obstacle] {
-        func gap(_ subject: String) -> Obstacle {
-            let text = "not measured on the node that runs \(service.name): \(subject): fix that"
-            return Obstacle(Problem(.unknown, text)).lasting(HandoverChecks.lag)
+        guard !nodes.isEmpty else { return [] }
+        let nameless = (facts?.unidentifiedMounts ?? []).map {
+            service.gap("the UUID of \($0)").offering(.devicesKnown, of: $0, ", or pass")
         }
-        return facts.gaps.map { gap($0).offering(.data, ", or pass") }
-            + facts.unidentifiedMounts.map { gap("the UUID of \($0)").offering(.devicesKnown, of: $0, ", or pass") }
+        return (faults + blocked + service.gaps(in: facts) + nameless).map { $0.about(service.name) }
     }
 
     private func unfitness(of node: String, for service: CmanPlan.Service, _ results: [String: ProbeResult])
@@ -258,6 +251,16 @@ extension ProbeResult {
 }
 
 extension CmanPlan.Service {
+    /// What was not measured has not been compared.
+    package func gaps(in facts: ServiceFacts?) -> [Obstacle] {
+        (facts?.gaps ?? []).map { gap($0).offering(.data, ", or pass") }
+    }
+
+    fileprivate func gap(_ subject: String) -> Obstacle {
+        let text = "not measured on the node that runs \(name): \(subject): fix that"
+        return Obstacle(Problem(.unknown, text)).lasting(HandoverChecks.lag)
+    }
+
     fileprivate func doubts(in results: [String: ProbeResult], on node: String) -> [Obstacle] {
         resources.compactMap { results[$0]?.doubt(about: $0, on: node) }
     }

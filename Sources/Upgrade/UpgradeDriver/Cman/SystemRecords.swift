@@ -9,9 +9,37 @@ package protocol SystemRecords {
     func take(of nodes: [String], owners: [String: String]) throws -> [String: String]
     /// The paths that the node's record has left out; nil if it has no record.
     func omissions(of node: String) throws -> [String]?
-    func lacks(of node: String, for services: [String]?) throws -> [String]
+    func lacks(of node: String, for services: [String]?) throws -> [SystemLack]
+    /// For each service, a sentence without its full stop about the files that no new system gets.
+    func filesLeftBehind() throws -> [String]
     /// Brings the files that prepare.sh has restored up to the latest records.
     func updateFiles(on node: String, for services: [String]?) throws -> FileUpdate
+}
+
+/// Something that a service had on the old systems.
+package struct SystemLack {
+    package var service: String
+    package var text: String
+    package var remedy: String
+    /// If there are any, they replace the remedy.
+    package var commands: [String]
+
+    package init(of service: String, _ text: String, remedy: String, commands: [String] = []) {
+        self.service = service
+        self.text = text.visible
+        self.remedy = remedy
+        self.commands = commands.map(\.visible)
+    }
+
+    fileprivate func obstacle(on node: String) -> Obstacle {
+        let advice = commands.isEmpty ? remedy : "run `\(commands.joined(separator: "; "))`"
+        let brief = commands.isEmpty ? ["\(text): \(remedy)"] : ["\(text). Run as root:"] + commands.map { "  \($0)" }
+        let fact = "for \(service), \(text)"
+        // Releases up to 0.5.0 had this advice in the waiver's checksum.
+        let former = "\(fact): run prepare.sh again, or fix that by hand"
+        return Obstacle(.wrongSystem, node: node, "\(fact): \(advice)").final.about(service, brief: brief)
+            .offering(Waiver(.prepared, saying: former, fact: fact, on: node))
+    }
 }
 
 package struct FileUpdate: Decodable {
@@ -77,10 +105,7 @@ extension GateEvaluation {
         let (nodes, services) = try sides.state.receivers(node: gate.node, handover: try? stageIndex)
         return nodes.flatMap { node in
             do {
-                return try records.lacks(of: node, for: services).map {
-                    Obstacle(.wrongSystem, node: node, "\($0.visible): run prepare.sh again, or fix that by hand").final
-                        .offering(.prepared)
-                }
+                return try records.lacks(of: node, for: services).map { $0.obstacle(on: node) }
             } catch {
                 let text = "not checked: its accounts and local files (\(error.cause)): fix that"
                 let obstacle = Obstacle(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag)
@@ -117,7 +142,7 @@ extension CmanMethod {
                     hasChanged = true
                 }
                 guard !update.kept.isEmpty else { continue }
-                report("kept \(Phrase.shortList(update.kept)), changed on both systems: compare it with the record")
+                report("has its own \(Phrase.list(update.kept)), and not the old system's: compare it with the record")
             } catch {
                 let text = "its local files cannot be updated (\(error.cause))"
                 if isAfterwards {

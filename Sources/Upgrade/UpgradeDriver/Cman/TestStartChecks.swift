@@ -16,26 +16,48 @@ final class TestStartResults {
 
     func forget(_ node: String) { results = results.filter { $0.key.node != node } }
 
-    /// The failures are among the gate's findings instead.
-    var notes: [String] {
-        var nodes: [[String]: Set<String>] = [:]
-        for (key, result) in results {
-            let isPassed = result.verdict == .passed
-            guard isPassed || result.verdict == .unsuited else { continue }
-            let rest = result.details.isEmpty ? "" : " Not tested: \(result.details.joined(separator: "; "))."
-            let parts =
-                isPassed
-                ? ["\(key.service) has passed its test start", ".\(rest)"]
-                : ["Not tested: \(key.service)", ", because \(result.summary)."]
-            nodes[parts, default: []].insert(key.node)
+    /// Once the service has really run there, its test start is stale news.
+    func forget(_ service: String, on node: String) {
+        results = results.filter { $0.key.service != service || $0.key.node != node }
+    }
+
+    /// One for each service. The failures are among the gate's findings instead.
+    var notes: [String] { sentences(merging: false) }
+
+    /// The same for people, with one sentence for the services that have the same result.
+    var digest: [String] { sentences(merging: true) }
+
+    private func sentences(merging: Bool) -> [String] {
+        struct Outcome: Hashable {
+            var service: String
+            var isPassed: Bool
+            var rest: String
+            var nodes: [String] = []
         }
-        return nodes.map { "\($0[0]) on \(Phrase.list($1.sorted()))\($0[1])" }.sorted()
+        var nodes: [Outcome: Set<String>] = [:]
+        for (key, result) in results where [.passed, .unsuited].contains(result.verdict) {
+            let isPassed = result.verdict == .passed
+            let omissions = result.details.isEmpty ? "" : " Not tested: \(result.details.joined(separator: "; "))."
+            let rest = isPassed ? ".\(omissions)" : ", because \(result.summary)."
+            nodes[Outcome(service: key.service, isPassed: isPassed, rest: rest), default: []].insert(key.node)
+        }
+        let groups = Dictionary(grouping: nodes) {
+            Outcome(service: merging ? "" : $0.service, isPassed: $0.isPassed, rest: $0.rest, nodes: $1.sorted())
+        }
+        return groups.map { outcome, members in
+            let names = Phrase.list(members.map(\.key.service).sorted())
+            let verb = members.count == 1 ? "has passed its" : "have each passed a"
+            let lead = outcome.isPassed ? "\(names) \(verb) test start" : "Not tested: \(names)"
+            return "\(lead) on \(Phrase.list(outcome.nodes))\(outcome.rest)"
+        }.sorted()
     }
 }
 
 /// Whether the services start in isolation on the new systems.
 struct TestStartChecks {
     private static let statuses = 100..<600
+    /// How many lines of the logs a service's block quotes.
+    private static let briefDetails = 2
 
     let snapshot: CmanSnapshot
     let site: any UpgradeSite
@@ -79,6 +101,10 @@ struct TestStartChecks {
             return []
         }
         let began = site.now
+        func report(_ text: String, on node: String) {
+            site.report(DriverEvent(event: .notice, time: site.now, node: node, text: text))
+        }
+        for node in nodes { report("start \(service.name) in isolation, as a test", on: node) }
         var groups: [TestStart.Group] = []
         for each in withPrerequisites(service) {
             guard let holder = holder(of: each, in: handover, owners) else { continue }
@@ -89,11 +115,16 @@ struct TestStartChecks {
         var silence: [Obstacle] = []
         for answer in site.ask(.testStart(request), on: nodes, for: \.asTestStart) {
             switch answer.result {
-            case .success(let result):
+            case .success(var result):
+                // The administrator has decided that for all nodes, perhaps in an earlier run.
+                let waiver = Waiver(.testStart, of: service.group)
+                if result.verdict == .hindered, state.progress.waivers.contains(where: { $0.waiver == waiver }) {
+                    result = .init(.unsuited, result.summary)
+                }
                 known.results[key(service, answer.node)] = result
-                guard result.verdict == .passed else { continue }
-                let text = "the test start of \(service.name) took \(elapsedTime(site.now - began)); \(result.summary)"
-                site.report(DriverEvent(event: .notice, time: site.now, node: answer.node, text: text))
+                let verdicts: [TestStart.Verdict: String] = [.passed: "has passed", .failed: "has failed"]
+                let verdict = verdicts[result.verdict] ?? "has got no verdict from"
+                report("\(service.name) \(verdict) its test start (\(elapsedTime(site.now - began)))", on: answer.node)
             case .failure(let error): silence.append(untested(service, on: answer.node, because: error))
             }
         }
@@ -151,11 +182,13 @@ struct TestStartChecks {
         guard !accepted.contains(.ports) else { return [] }
         return addresses(of: service).flatMap { address in
             address.ports.map { port in
-                TestStart.Port(
+                var request = TestStart.Port(
                     address.endpoint(of: port),
                     delay: state.plan.delay(of: port, at: address),
                     statuses: port.status.map { _ in Self.statuses.filter { port.serves(with: .status($0)) } }
                 )
+                request.greets = port.greets
+                return request
             }
         }
     }
@@ -170,20 +203,28 @@ struct TestStartChecks {
         }
         guard let result = known.results[key(service, node)] else { return nil }
         let cause = result.summary + (result.details.isEmpty ? "" : " (\(result.details.joined(separator: " | ")))")
+        let quoted = Array(result.details.prefix(Self.briefDetails))
         switch result.verdict {
         case .passed, .unsuited: return nil
+        case .hindered:
+            let waiver = Waiver(.testStart, of: service.group)
+            let (doubt, advice) = ("the isolation is the likely cause", "check the service yourself, and pass")
+            let brief = quoted + ["Not tested, and \(doubt): \(result.summary).", "If so, \(advice) \(waiver.option)"]
+            return Obstacle(Problem(.unknown, "\(service.name) is not tested, and \(doubt): \(cause)"), node: node)
+                .final.about(service.name, brief: brief).offering(waiver, "; if so, \(advice)")
         case .unknown: return untested(service, on: node, because: Obstacle(.stepFailed, cause)).final
         case .failed:
             let text = "\(service.name) has failed its test start, because \(cause): fix that"
             return Obstacle(.resource, node: node, text).final
-                .offering(.testStart, of: "\(service.group)@\(node)", "; if the isolation is the cause, pass")
+                .about(service.name, brief: quoted + ["Its test start has failed, because \(result.summary)."])
+                .offering(.testStart, of: "\(service.group)@\(node)", ", or pass")
         }
     }
 
     private func untested(_ service: CmanPlan.Service, on node: String, because error: Obstacle) -> Obstacle {
         guard !error.isOf(.unreachable) else { return error }
         let text = "\(service.name) is not tested: \(error.node == node ? error.text : error.sentence)"
-        return Obstacle(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag)
+        return Obstacle(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag).about(service.name)
             .offering(.testStart, of: "\(service.group)@\(node)", "; fix that, or pass")
     }
 

@@ -74,11 +74,16 @@ extension Driver {
             try record(JournalEntry(time: site.now, step: .hold, state: .done))
             if let trial = method.trial(of: first, before: node) {
                 var outcome = held(.firstNode, trial.advice)
-                outcome.notes = trial.notes
+                outcome.notes = trial.notes + trial.findings.map(\.warningOfHandover)
+                outcome.laterFindings = trial.findings.isEmpty ? nil : trial.findings
                 return outcome
             }
         }
         if let chosen = options.node, progress.isDone(chosen) { return held(.limit) }
+        if case .handover = phase, options.isAttended, !untried.isEmpty, outageRecord.outages.isEmpty {
+            let undoing = "If that fails, repair the service, or run `ringbridge upgrade rollback`."
+            return held(.test, "Test \(Phrase.list(untried)) from a client now. \(undoing)\n")
+        }
         if isHalfWay(after: 0) { return nil }
         if site.isPauseRequested { return held(.paused) }
         if count >= options.limit ?? .max { return held(.limit) }

@@ -31,6 +31,8 @@ package final class Driver {
         /// The plan's directory, for the commands that the driver advises.
         package var directory: String?
         package var takesOver = false
+        /// Whether an administrator is at the terminal, and can test a service before the next one moves.
+        package var isAttended = false
         /// With those of the plan, once a driver has them.
         package var accepted: Waivers = []
         /// Resources that may be down while a node is away.
@@ -80,6 +82,8 @@ package final class Driver {
     /// The latest survey's view of the services, and the nodes whose silence has been announced since they answered.
     var lastSnapshot: ClusterSnapshot?
     var silentNodes: Set<String> = []
+    /// The services that this run has handed over without a request of a client.
+    var untried: [String] = []
     var fencingProofs = FencingProofs()
     let testStarts = TestStartResults()
     /// False for `plan`, `status` and the dry run, which write nothing.

@@ -105,6 +105,14 @@ protocol MethodObservation {
     func row(for visit: Visit) -> DriverOutcome.Row
 }
 
+/// What the administrator reads at the hold after the first node.
+struct FirstTrial {
+    var advice: String
+    var notes: [String] = []
+    /// What will close a later gate.
+    var findings: [Obstacle] = []
+}
+
 /// A method's part in the driver's messages.
 protocol MethodAdvice {
     /// What the next phase is about, such as a node's name.
@@ -114,7 +122,7 @@ protocol MethodAdvice {
     /// A line about the interruptions that the next `apply` brings; nil if they are as for any node.
     var warningOfNextRun: String? { get }
     /// What to test on the first upgraded node; nil if `next` cannot wait for that.
-    func trial(of first: String, before next: UpgradePlan.Node) -> (advice: String, notes: [String])?
+    func trial(of first: String, before next: UpgradePlan.Node) -> FirstTrial?
 
     func needsConsent(toStop node: UpgradePlan.Node, on snapshot: ClusterSnapshot?) -> Bool
     /// The hold for lack of that consent.

@@ -66,6 +66,10 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     var progress: String?
     /// The command that the administrator has to run on the node.
     var command: String?
+    /// The service that it concerns, and the lines for that service's block, with the cause first. A line that begins
+    /// with spaces is a command.
+    var service: String?
+    var brief: [String]?
     /// Whether it shows that the update of its node harms a service.
     var callsForRetreat = false
 
@@ -125,6 +129,13 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     func lasting(_ seconds: Double) -> Obstacle {
         var obstacle = self
         obstacle.timeout = seconds
+        return obstacle
+    }
+
+    func about(_ service: String, brief: [String]? = nil) -> Obstacle {
+        var obstacle = self
+        obstacle.service = service
+        obstacle.brief = brief ?? self.brief
         return obstacle
     }
 

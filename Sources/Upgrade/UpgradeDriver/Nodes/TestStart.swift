@@ -20,6 +20,7 @@ package struct TestStart: Codable, Sendable {
         package var delay: Double
         /// Those that a web server may answer with.
         package var statuses: [Int]?
+        package var greets: Bool?
 
         package init(_ endpoint: Endpoint, delay: Double, statuses: [Int]? = nil) {
             address = endpoint.address
@@ -31,6 +32,8 @@ package struct TestStart: Codable, Sendable {
 
     package enum Verdict: String, Codable, Sendable {
         case passed, failed
+        /// It has failed, and the isolation is the likely cause.
+        case hindered
         /// The test itself did not work.
         case unknown
         /// No service of this kind can run in isolation.

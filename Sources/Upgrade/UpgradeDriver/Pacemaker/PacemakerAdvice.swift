@@ -8,13 +8,13 @@ extension PacemakerMethod: MethodAdvice {
 
     var warningOfNextRun: String? { nil }
 
-    func trial(of first: String, before next: UpgradePlan.Node) -> (advice: String, notes: [String])? {
+    func trial(of first: String, before next: UpgradePlan.Node) -> FirstTrial? {
         let snapshot = driver.surveyCluster()
         guard !snapshot.isLockedOut(next) else { return nil }
         let isNew = progress.mayHaveChanged(\.release) || progress.mayHaveChanged(\.featureSet)
         let test = isNew ? "Move your services to \(first) and test them" : "Check \(first)"
         let isEasy = !snapshot.isPastPointOfNoReturn && (plan.system == nil || site.hooks.contains(.restoreSystem))
-        return (isEasy ? "\(test), while a rollback is easy. " : "\(test). ", [])
+        return FirstTrial(advice: isEasy ? "\(test), while a rollback is easy. " : "\(test). ")
     }
 
     // MARK: The point of no return

@@ -18,6 +18,8 @@ package struct DriverOutcome: Error, Encodable, Sendable {
 
     package enum Reason: String, Encodable, Sendable {
         case limit, paused, deadline
+        /// For the administrator's own test of a service that has moved.
+        case test
         /// Unlike at the other holds, the cluster is not whole.
         case application, alone
         case retreatAbandoned = "retreat-abandoned"
@@ -83,6 +85,10 @@ package struct DriverOutcome: Error, Encodable, Sendable {
     package var notes: [String] = []
     /// Those of all runs; nil if there are none.
     var waivers: [WaiverRecord]?
+    /// What will close a later gate. Each is among the `notes` too.
+    var laterFindings: [Obstacle]?
+    /// Once this has the findings in full, `text` shortens them.
+    package var findingsFile: String?
 
     package init(_ outcome: Kind, _ summary: String, node: String? = nil, remedy: String? = nil) {
         self.outcome = outcome
@@ -108,13 +114,17 @@ package struct DriverOutcome: Error, Encodable, Sendable {
             [RedundancyGap.heading] + withoutRedundancy.map(\.cells),
         ]
         var remarks = notes
+        if let laterFindings, findingsFile != nil {
+            remarks.removeAll(where: Set(laterFindings.map(\.warningOfHandover)).contains)
+            remarks += ["", "These findings will stop a handover:"] + lines(for: laterFindings)
+        }
         if !skipped.isEmpty { remarks.append("Nothing was to be installed on \(Phrase.commaList(skipped)).") }
         if let differences = packageDifferences, !differences.isEmpty {
             remarks.append("Packages whose versions differ between the nodes: \(differences.count).")
             remarks += differences.prefix(Self.listedDifferences).map { "  \($0.text)" }
         }
         let ending =
-            [summary] + seen.map { "  \($0.sentence)" } + (remedy?.split(separator: "\n").map(String.init) ?? [])
+            [summary] + lines(for: seen) + (remedy?.split(separator: "\n").map(String.init) ?? [])
         var blocks = tables.filter { $0.count > 1 }.map { TextTable.lines($0) }
         blocks += [remarks, outages.map { "\($0.text)." } + ending].map { $0.map(\.visible) }
         return blocks.filter { !$0.isEmpty }.map { "\n\($0.joined(separator: "\n"))\n" }.joined()
@@ -238,7 +248,9 @@ package struct DriverEvent: Encodable, Sendable {
             }
         let text = "\(activity.text) \(news)"
         let since = state == .running ? activity.start : nil
-        return DriverEvent(event: .command, time: activity.end, node: activity.node, text: text, since: since)
+        var event = DriverEvent(event: .command, time: activity.end, node: activity.node, text: text, since: since)
+        if state == .unanswered { event.state = .failed }
+        return event
     }
 
     /// One line for people.

@@ -25,6 +25,10 @@ extension Driver {
         outcome.withoutRedundancy.removeAll { isOld($0.end) }
         if outcome.serviceInterruptions.isEmpty { outcome.notes.removeAll { $0.contains(Interruption.caveat) } }
         outcome.notes.removeAll(where: Set(notesOnWaivers(before: startedAt)).contains)
+        if let first = outcome.notes.firstIndex(where: testStarts.notes.contains) {
+            outcome.notes.removeAll(where: testStarts.notes.contains)
+            outcome.notes.insert(contentsOf: testStarts.digest, at: first)
+        }
         let reboots = progress.completed.noteOnReboots
         let newReboots = progress.completed.filter { !isOld($0.period.upperBound) }.noteOnReboots
         outcome.notes = outcome.notes.compactMap { $0 == reboots ? newReboots : $0 }

@@ -25,6 +25,7 @@ extension CmanPlanner {
         if cman.services.isEmpty {
             lines.append("rgmanager has no service to hand over")
         } else {
+            lines.append("A handover lasts for the service's own stop and start, and for a change of cluster.conf")
             lines.append("No service fails over between old and new nodes, even while `apply` holds")
         }
         return lines.map { "\($0)." } + planner.portOutlook + measurementOutlook

@@ -300,6 +300,12 @@ final class CmanPlanner {
         planner.plan.cman = cman
         try planner.planHooks()
         guard !planner.hasFailed else { return }
+        // The need for a hook, such as convert-data, often shows only when the first node is upgraded.
+        if plan.hooks == nil { planner.plan.hooks = planner.directory.ownHooksPath }
+        if !planner.site.hooks.contains(.serving), !cman.services.isEmpty {
+            let remedy = "to let the driver send one after each handover, add a hook serving to \(plan.hooks ?? "")"
+            planner.note("hooks", "no request of a client will be tried", remedy: remedy)
+        }
         if !planner.site.hooks.contains(.restoreSystem) {
             let remedy = "back each old system up after its cman has stopped"
             planner.note(

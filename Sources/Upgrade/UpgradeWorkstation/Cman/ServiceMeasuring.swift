@@ -17,8 +17,6 @@ extension CmanPlanner {
     private static let slowStart = 300.0
     /// Filesystem runs fsck on any other type.
     private static let journallingTypes: Set = ["ext3", "ext4", "xfs", "nfs", "nfs4", "cifs"]
-    /// After it has removed an address, by default (resource-agents 3.9.7, rgmanager/src/resources/ip.sh:1014).
-    private static let addressSleep = 10
 
     /// Adds what the configuration of both sides says about the service's storage and its start.
     static func describe(_ service: inout CmanPlan.Service, _ legacy: LegacyService, _ members: [ConfiguredResource]) {
@@ -107,10 +105,8 @@ extension CmanPlanner {
 
     /// What was measured, and what follows from it for the pause and the rollback.
     var measurementOutlook: [String] {
-        let legacy = Dictionary(document.services.map { ($0.name, $0) }) { first, _ in first }
         let lines = cman.services.filter(\.wasRunning).flatMap { service in
-            let lines = [legacy[service.name].flatMap(sleep), limits(of: service), conversion(of: service)]
-            return lines.compactMap(\.self).map { "\(service.name): \($0)." }
+            [limits(of: service), conversion(of: service)].compactMap(\.self).map { "\(service.name): \($0)." }
         }
         let databases = (cman.handovers.flatMap { $0.storage?.clones ?? [] } + cman.services).filter(
             \.hasMySQL
@@ -134,11 +130,10 @@ extension CmanPlanner {
             service.facts = facts
             service.measuredOn = owner
             planner.findings += Self.descriptions(of: facts).map { .ok("\(service.name): \($0)", about: "storage") }
-            for gap in facts.gaps + facts.unidentifiedMounts.map({ "the UUID of \($0)" }) {
-                let remedy = "fix that before the handover, which measures it again"
-                planner.findings.append(
-                    .warn("not measured: \(gap) of \(service.name)", remedy: remedy, about: "storage")
-                )
+            // The handover would stop at these, when a node is already erased.
+            for gap in service.gaps(in: facts) {
+                let isWaived = request.accepted.covers(gap)
+                planner.findings.append(Finding(isWaived ? .warning : .critical, about: "storage", gap.sentence))
             }
             for database in facts.databases where database.kind == .mysql {
                 let summary = "not checked: whether the new MySQL can read \(database.directory.path)"
@@ -202,13 +197,6 @@ extension CmanPlanner {
         tenant.since = first.report.services?[service.name]?.since
         tenant.servesNFS = service.resources.contains { [.nfsexport, .nfsserver].contains($0.type) }
         return tenant
-    }
-
-    private func sleep(of service: LegacyService) -> String? {
-        let addresses = service.resources.filter { $0.type == .ip }
-        let seconds = addresses.map { Int(UInt16($0["sleeptime"] ?? "") ?? UInt16(Self.addressSleep)) }.reduce(0, +)
-        guard seconds > 0 else { return nil }
-        return "each stop in rgmanager includes \(seconds) s of sleep for \(Phrase.list(addresses.map(\.label)))"
     }
 
     private func limits(of service: CmanPlan.Service) -> String? {

@@ -27,12 +27,24 @@ extension CmanPlanner {
         let xfs = Set(fileSystems.filter { $0.type == "xfs" }.map(\.mount))
         let resources = ConfiguredResource.all(in: try CIBElement(text), on: "")
         checks.xfsMounts = Set(resources.filter { $0.mount.map(xfs.contains) == true }.map(\.id))
+        noteMissingTestStarts(in: try CIBElement(text))
         checks.hasVolumes = fileSystems.contains { LogicalVolume(device: $0.device) != nil }
         for var finding in checks.findings(for: plan.system?.release) {
             if finding.subject == TargetChecks.agentsSubject, request.accepted.contains(.agents) {
                 finding.severity = max(finding.severity, .warning)
             }
             planner.findings.append(finding)
+        }
+    }
+
+    private func noteMissingTestStarts(in cib: CIBElement) {
+        for service in cman.services {
+            var group = TestStart.Group(service.group)
+            group.mounts = ConfiguredResource.all(in: cib, on: "").compactMap(\.unwrapped.mount)
+            let cause = service.wasRunning ? Sandbox.obstruction(to: group, in: cib) : "it does not run"
+            guard let cause else { continue }
+            let remedy = "try it on a copy of the cluster"
+            planner.note("test start", "\(service.name) will get none, because \(cause)", remedy: remedy)
         }
     }
 }

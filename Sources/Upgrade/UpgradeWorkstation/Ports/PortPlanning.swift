@@ -10,6 +10,8 @@ extension Planner {
     private static let addressAgents = ["IPaddr2": "ip", "IPaddr": "ip", "IPv6addr": "ipv6addr"]
     private static let nfsAgents: Set = ["nfsserver", "exportfs"]
     private static let badRequest = 400
+    /// In seconds. The gates are more patient, so a server that is just in time here does not fail there.
+    private static let greetingTime = 3
     private static let subject = "ports"
 
     /// For a cluster with Pacemaker.
@@ -73,7 +75,8 @@ extension Planner {
         return measured.sorted { $0.key < $1.key }.flatMap { service, addresses in
             let ports = addresses.flatMap { address in
                 address.ports.map { port in
-                    let details = [port.program, port.status.map { "HTTP \($0)" }].compactMap(\.self)
+                    let reply = port.greets == true ? "a greeting" : port.status.map { "HTTP \($0)" }
+                    let details = [port.program, reply].compactMap(\.self)
                     let suffix = details.isEmpty ? "" : " (\(Phrase.commaList(details)))"
                     return (text: address.endpoint(of: port).text + suffix, delay: plan.delay(of: port, at: address))
                 }
@@ -147,8 +150,13 @@ extension Planner {
     /// A port that no other node reaches now, as behind a firewall, cannot be asked later either.
     private func keepAnsweringPorts() {
         let targets = plan.serviceAddresses.flatMap { address in
-            address.ports.map {
-                PortTarget(address.endpoint(of: $0), asksStatus: $0.isOfWebServer && address.node == nil)
+            address.ports.map { port in
+                var target = PortTarget(
+                    address.endpoint(of: port),
+                    asksStatus: port.isOfWebServer && address.node == nil
+                )
+                if plan.method.leavesCman, port.mayGreet { target.greetingTime = Self.greetingTime }
+                return target
             }
         }
         guard !targets.isEmpty else { return }
@@ -192,6 +200,7 @@ extension Planner {
         // Access may depend on the client's address, and a port with TLS answers plain text with an error of its own.
         let isSameForAll = views.allSatisfy { $0.answer == views[0].answer }
         if case .status(let code) = views[0].answer, isSameForAll, code != Self.badRequest { port.status = code }
+        if views[0].answer == .greeting, isSameForAll { port.greets = true }
         return port
     }
 

@@ -12,10 +12,11 @@ extension NodeShell {
     func probe(_ targets: [PortTarget], for seconds: Int = 0, from node: String) throws(Obstacle)
         -> [PortRound]
     {
-        let arguments = targets.flatMap {
-            [$0.endpoint.address, "\($0.endpoint.port)", $0.asksStatus ? "http" : "tcp"]
+        let arguments = targets.flatMap { target in
+            let kind = target.asksStatus ? "http" : target.greetingTime.map(String.init) ?? "tcp"
+            return [target.endpoint.address, "\(target.endpoint.port)", kind]
         }
-        let waiting = seconds + Self.secondsPerPort * targets.count
+        let waiting = targets.reduce(seconds) { $0 + Self.secondsPerPort * ($1.greetingTime ?? 1) }
         let output = try python(
             Sandbox.portProbe,
             ["\(seconds)"] + arguments,

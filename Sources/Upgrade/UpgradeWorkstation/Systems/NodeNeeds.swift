@@ -46,7 +46,6 @@ struct NodeNeeds {
             }
             if isOwn == true, !tree.isState {
                 deviations.append(tree.path)
-                if tree.replaces { chosen[tree.path]?.tree.replaces = true }
             } else {
                 chosen[tree.path] = Copy(tree: tree, source: owner)
             }
@@ -63,6 +62,8 @@ struct NodeNeeds {
 
     /// Without the owners of the shared files, any of the service's ids may be among them.
     var hasUnknownOwners: Bool { !service.mounts.isEmpty && surveys.allSatisfy(\.ownerFacts.isEmpty) }
+
+    var leftBehind: [String] { Set(surveys.flatMap { $0.leftBehind ?? [] }).sorted() }
 
     var requirements: [SystemSurvey.Requirement] {
         var all = service.fenceAgents.map { SystemSurvey.Requirement(kind: .agent, subject: $0) }

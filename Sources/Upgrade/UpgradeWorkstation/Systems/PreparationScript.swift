@@ -127,6 +127,7 @@ struct PreparationScript {
         for name in groups.map(\.group.name) {
             add("members", [name], Set(members[name] ?? []).filter { primary[$0] ?? name != name }.sorted())
         }
+        lines.append("stop_if_blocked")
         note(remote) { "a directory service had the accounts \($0): connect this system to it" }
     }
 
@@ -166,6 +167,7 @@ struct PreparationScript {
             guard parts.count == 2, plain(parts) == parts else { continue }
             add("language", [parts[0], parts[1].lowercased().hasPrefix("utf") ? "UTF-8" : parts[1]])
         }
+        lines.append("stop_if_blocked")
 
         section("The old paths of programs that have moved")
         let agents = types.contains("postgres-8") ? ["/usr/bin/pg_ctl"] : []
@@ -186,13 +188,12 @@ struct PreparationScript {
             let copies = need.copies.filter { !paths([$0.tree.path]).isEmpty && done.insert($0.tree.path).inserted }
             for (source, copies) in Dictionary(grouping: copies, by: \.source).sorted(by: { $0.key < $1.key }) {
                 let shell = records[source]?.survey.hasBashAsShell == true ? ["--bash"] : []
-                let rows =
-                    [["restore", archive(of: source)] + shell]
-                    + copies.map { [$0.tree.replaces ? "--replace" : "--add", $0.tree.path] }
+                let rows = [["restore", archive(of: source)]] + copies.map { [$0.tree.path] } + shell.map { [$0] }
                 lines.append(rows.map(Shell.line).joined(separator: " \\\n    "))
             }
             note(need.deviations) { "this node has its own version of \($0): compare it with the other nodes'" }
             note(need.queues) { "\($0) may be a queue, and is saved but not restored: create it, or move it by hand" }
+            note(need.leftBehind) { "\(need.service.name) is mentioned in \($0): restore what it needs from etc.tar" }
             if need.surveys.isEmpty { note([need.service.name]) { "no node has a record of \($0)" } }
         }
     }

@@ -30,6 +30,9 @@ extension CmanPlanner {
                 warn("the record of \(node) leaves out \(Phrase.shortList(paths))", remedy: "copy that yourself")
             }
         }
+        planner.findings += try records.filesLeftBehind().map {
+            .warn($0, remedy: "copy to the new systems what they need", about: "systems")
+        }
         let stopped = cman.services.map(\.name).filter { owners[$0] == nil }
         if !stopped.isEmpty {
             let summary = "only a running service shows its open files and its data's owners"

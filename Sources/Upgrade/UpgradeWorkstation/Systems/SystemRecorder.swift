@@ -23,6 +23,8 @@ struct SystemRecorder: SystemRecords {
     private struct Comparison: Decodable {
         /// For each requirement.
         var lacks: [[String]]
+        /// For each requirement, the commands that meet it; empty if that is left to prepare.sh or to an editor.
+        var repairs: [[String]]
         /// The trees that prepare.sh has put there.
         var restored: [String]
     }
@@ -64,6 +66,26 @@ struct SystemRecorder: SystemRecords {
         try store.records(of: [node])[node]?.survey.leftOut.keys.map(\.visible).sorted()
     }
 
+    func filesLeftBehind() throws -> [String] {
+        let records = try store.records(of: plan.order)
+        return services.flatMap { service in
+            let copies = Dictionary(grouping: service.nodes) { records[$0]?.survey.services[service.name]?.leftBehind }
+            var lists = copies.map { (paths: $0 ?? [], archive: RecordStore.etcArchive, node: $1[0]) }
+            for node in service.nodes.prefix(1) {
+                let queues = NodeNeeds(of: service, on: node, records: records).queues
+                lists.append((queues, RecordStore.filesArchive, "NODE"))
+            }
+            // The owner's list is the longest, because only it has seen the processes.
+            var named: Set<String> = []
+            return lists.sorted { ($1.paths.count, $0.node) < ($0.paths.count, $1.node) }.compactMap { list in
+                let paths = list.paths.filter { named.insert($0).inserted }
+                let archive = "\(store.directory(of: list.node))/\(list.archive)"
+                let text = "\(service.name): not restored, and saved in \(archive): \(Phrase.list(paths))"
+                return paths.isEmpty ? nil : text.visible
+            }
+        }
+    }
+
     /// An archive is fetched only if its files have changed.
     private func job(for node: String, earlier: SystemRecord, owners: [String: String], at time: Double)
         -> @Sendable () -> Result<SystemRecord, any Error>
@@ -90,7 +112,7 @@ struct SystemRecorder: SystemRecords {
                     waiting: Self.seconds,
                     text: "the survey of the services' files"
                 )
-                let etc = ["tree=/etc"] + survey.oversized.map { "skip=\($0)" }
+                let etc = (["/etc"] + survey.leftBehind).map { "tree=\($0)" } + survey.oversized.map { "skip=\($0)" }
                 try fetch(RecordStore.etcArchive, etc, isCurrent: survey.etcVersion == earlier.survey.etcVersion)
                 let trees = survey.trees.map { "tree=\($0.path)" }.sorted()
                 try fetch(RecordStore.filesArchive, trees, isCurrent: survey.trees == earlier.survey.trees)
@@ -104,13 +126,18 @@ struct SystemRecorder: SystemRecords {
 
     // MARK: The new systems
 
-    func lacks(of node: String, for names: [String]?) throws -> [String] {
+    func lacks(of node: String, for names: [String]?) throws -> [SystemLack] {
         let needs = needs(of: node, for: names, in: try store.records(of: plan.order))
         let questions = needs.flatMap { need in need.requirements.map { (service: need.service.name, need: $0) } }
-        let unknown = needs.filter(\.surveys.isEmpty).map { "no node has a record of \($0.service.name)" }
+        let unknown = needs.filter(\.surveys.isEmpty).map {
+            SystemLack(of: $0.service.name, "no node has a record", remedy: "prepare the system by hand")
+        }
         guard !questions.isEmpty else { return unknown }
-        let lacks = try compare(node, with: questions.map(\.need)).lacks
-        return unknown + zip(questions, lacks).flatMap { each, lacks in lacks.map { "for \(each.service), \($0)" } }
+        let answers = try compare(node, with: questions.map(\.need))
+        return unknown
+            + zip(questions, zip(answers.lacks, answers.repairs)).flatMap { question, answer in
+                answer.0.map { SystemLack(of: question.service, $0, remedy: question.need.remedy, commands: answer.1) }
+            }
     }
 
     func updateFiles(on node: String, for names: [String]?) throws -> FileUpdate {
@@ -149,7 +176,7 @@ struct SystemRecorder: SystemRecords {
             waiting: Self.comparisonSeconds,
             text: "the comparison with the record"
         )
-        guard comparison.lacks.count == requirements.count else {
+        guard [comparison.lacks, comparison.repairs].allSatisfy({ $0.count == requirements.count }) else {
             throw Obstacle(.stepFailed, "its answer is incomplete")
         }
         return comparison

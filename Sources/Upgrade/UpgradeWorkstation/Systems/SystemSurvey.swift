@@ -4,8 +4,6 @@ struct SystemSurvey: Codable, Sendable {
     struct Tree: Codable, Sendable, Hashable {
         var path: String
         var version: String
-        /// Whether it is the application's own, and so may replace what a new package has installed.
-        var replaces: Bool
         /// Whether the service writes to it.
         var isState: Bool
     }
@@ -59,6 +57,15 @@ struct SystemSurvey: Codable, Sendable {
         var modified: Int?
         /// `modified`, once two surveys have seen different contents.
         var changed: Int?
+
+        /// prepare.sh neither undoes an edit, nor touches an account that every system has.
+        var remedy: String {
+            if [.user, .group].contains(kind), names?.contains(where: NodeNeeds.isStandard) == true {
+                return "give these files another owner on the old side, if the service needs them"
+            }
+            return [.secret, .storage].contains(kind)
+                ? "compare it with the record's files.tar" : "run a fresh copy of prepare.sh, or fix that by hand"
+        }
     }
 
     struct Service: Codable, Sendable {
@@ -73,6 +80,8 @@ struct SystemSurvey: Codable, Sendable {
         var servers: [String] = []
         var locales: [String] = []
         var requirements: [Requirement] = []
+        /// The site's files that concern it, and are not restored. Nil in a record of release a8b5fba.
+        var leftBehind: [String]?
         /// What only the running service shows. The next survey of the node gets these back.
         var processFacts: [String] = []
         var ownerFacts: [String] = []
@@ -96,6 +105,7 @@ struct SystemSurvey: Codable, Sendable {
     var leftOut: [String: String] = [:]
 
     var trees: Set<Tree> { Set(services.values.flatMap(\.trees)) }
+    var leftBehind: [String] { Set(services.values.flatMap { $0.leftBehind ?? [] }).sorted() }
     var stockList: String {
         String(decoding: stock.joined(separator: "\n").utf8.prefix(Self.stockLimit), as: UTF8.self)
     }

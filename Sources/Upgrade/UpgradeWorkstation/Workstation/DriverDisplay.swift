@@ -10,7 +10,6 @@ package final class DriverDisplay: Sendable {
     private struct Wait {
         var text: String
         var since: Double
-        var shownAt: Double
         var isProgress = false
         var until: Double?
     }
@@ -23,12 +22,16 @@ package final class DriverDisplay: Sendable {
         var log: String?
         /// Whether the cursor is on a line that the next one replaces.
         var isLineOpen = false
+        /// When the latest line was printed.
+        var printedAt = 0.0
 
         var shown: Wait? { commands.values.min { $0.since < $1.since } ?? wait }
     }
 
-    /// After how many seconds a pipe gets the waiting line again.
-    private static let reminderInterval = 30.0
+    /// After how many seconds without a line a pipe is told what the driver is waiting for.
+    private static let reminderInterval = 60.0
+
+    package static var isInteractive: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
 
     private let json: Bool
     private let width: @Sendable () -> Int
@@ -87,7 +90,7 @@ package final class DriverDisplay: Sendable {
                     state.wait?.text = event.line
                     return
                 }
-                state.wait = Wait(text: event.line, since: event.since ?? event.time, shownAt: event.time)
+                state.wait = Wait(text: event.line, since: event.since ?? event.time)
                 state.wait?.until = event.until
                 state.wait?.isProgress = event.seen?.first?.isCatchingUp == true
                 return showWait(at: event.time, &state)
@@ -97,7 +100,7 @@ package final class DriverDisplay: Sendable {
             guard event.state == .started || [.begin, .end, .skip].contains(event.step) else { return }
             put("\(Self.clock(event.time))  \(event.line)\n", &state)
             guard event.state == .started else { return }
-            state.wait = Wait(text: "\(event.line): still running", since: event.time, shownAt: event.time)
+            state.wait = Wait(text: "\(event.line): still running", since: event.time)
         }
     }
 
@@ -111,10 +114,9 @@ package final class DriverDisplay: Sendable {
     }
 
     private func showCommand(_ event: DriverEvent, _ state: inout State) {
-        state.commands[event.node ?? ""] = event.since.map { Wait(text: event.line, since: $0, shownAt: event.time) }
-        guard event.since != nil else { return put("\(Self.clock(event.time))  \(event.line)\n", &state) }
-        // A terminal's live line stays with the oldest command, but a log gets a line for each.
-        showWait(isTerminal ? nil : state.commands[event.node ?? ""], at: event.time, &state)
+        state.commands[event.node ?? ""] = event.since.map { Wait(text: event.line, since: $0) }
+        // The step has named the work, and its end needs no line. Only a terminal has room for the clock meanwhile.
+        if event.state == .failed { put("\(Self.clock(event.time))  \(event.line)\n", &state) }
     }
 
     private func showOutput(_ event: DriverEvent, _ state: inout State) {
@@ -124,25 +126,26 @@ package final class DriverDisplay: Sendable {
             state.log = log
         }
         let text = event.text.isEmpty ? "\(node): \(event.step?.title ?? "hook"): still running".visible : event.line
-        state.wait = Wait(text: text, since: event.since ?? event.time, shownAt: state.wait?.shownAt ?? event.time)
+        state.wait = Wait(text: text, since: event.since ?? event.time)
     }
 
     private func tick() {
         let now = Double(WallClock.now()) / 1e9
         state.withLock { state in
-            guard let wait = state.shown, now - wait.shownAt >= (isTerminal ? 1 : Self.reminderInterval) else { return }
+            guard let wait = state.shown else { return }
+            // A long wait doubles the time to the next reminder.
+            let interval = isTerminal ? 1 : max(Self.reminderInterval, wait.isProgress ? 0 : (now - wait.since) / 2)
+            guard now - state.printedAt >= interval else { return }
             showWait(at: now, &state)
         }
     }
 
-    private func showWait(_ chosen: Wait? = nil, at now: Double, _ state: inout State) {
-        guard let wait = chosen ?? state.shown else { return }
+    private func showWait(at now: Double, _ state: inout State) {
+        guard let wait = state.shown else { return }
         let line = "\(Self.clock(now))  \(wait.text)"
         let elapsed = " (\(Self.times(since: wait.since, until: wait.until, at: now)))"
         put(isTerminal ? line.prefix(max(0, width() - elapsed.count - 1)) + elapsed : "\(line)\(elapsed)\n", &state)
         state.isLineOpen = isTerminal
-        state.wait?.shownAt = now
-        for node in state.commands.keys { state.commands[node]?.shownAt = now }
     }
 
     /// A slow query can outlast the timeout of a gate.
@@ -154,6 +157,7 @@ package final class DriverDisplay: Sendable {
     private func put(_ text: String, _ state: inout State) {
         _ = SmallFile.write(((state.isLineOpen ? "\r\u{1B}[K" : "") + text).utf8, to: STDOUT_FILENO)
         state.isLineOpen = false
+        state.printedAt = Double(WallClock.now()) / 1e9
     }
 
     /// Seconds since 1970 in local time, with a format of strftime(3).

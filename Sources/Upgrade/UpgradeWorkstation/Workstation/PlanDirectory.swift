@@ -16,7 +16,7 @@ package final class PlanDirectory {
         "lock", "pause*", "plan.json*", "cib.xml*", "original-*", "corosync-*.conf*", "authkey*", "conversion.txt*",
         "members.txt*", "renumbered-*", "reload-*", "rehearsal.html*", "current-step.json*", commandLog,
         "bridge*", "services.json*", "plan-report.*", "availability.json*", "outages.json*", "report.*",
-        "install-*agents.sh*", ShippedHooks.directoryName, RecordStore.name,
+        "last-findings.txt*", "install-*agents.sh*", ShippedHooks.directoryName, RecordStore.name,
     ]
 
     /// Absolute, and without links.
@@ -25,6 +25,8 @@ package final class PlanDirectory {
     private var lock: Int32?
 
     var shippedHooksPath: String { "\(path)/\(ShippedHooks.directoryName)" }
+    /// For the hooks of a move from cman that was planned without --hooks. The administrator creates it.
+    var ownHooksPath: String { "\(path)/own-hooks" }
     private var planPath: String { "\(path)/plan.json" }
     private var journalPath: String { "\(path)/journal.ndjson" }
     private var lockPath: String { "\(path)/lock" }
@@ -137,6 +139,13 @@ package final class PlanDirectory {
         // The directory may have been moved.
         if plan.shippedHooks != nil { plan.shippedHookDirectory = shippedHooksPath }
         return plan
+    }
+
+    /// Returns the file's name.
+    package func saveFindings(of outcome: DriverOutcome) throws -> String {
+        let name = "last-findings.txt"
+        try write(Array(outcome.findingsInFull.utf8), as: name)
+        return name
     }
 
     package func save(_ plan: UpgradePlan) throws { try write(Array(try JSON.line(plan).utf8), as: "plan.json") }

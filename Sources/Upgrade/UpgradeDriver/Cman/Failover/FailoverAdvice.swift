@@ -36,21 +36,21 @@ extension CmanMethod {
 
     /// A sentence for each service that is not known to work on all of its nodes.
     var unprovenPlacements: [String] {
-        cman.services.flatMap { service -> [String] in
+        var failures: [String] = []
+        var unseen: [[String]: [String]] = [:]
+        for service in cman.services {
             let failed = state.journal.failover.nodes(of: service.name, passed: false)
-            let unseen = Set(service.nodes).subtracting(history.newHosts(of: service.name)).subtracting(failed).sorted()
-            var lines: [String] = []
             if !failed.isEmpty {
-                lines.append("\(service.name) has not passed the failover test on \(Phrase.list(failed)).")
+                failures.append("\(service.name) has not passed the failover test on \(Phrase.list(failed)).")
             }
-            if !unseen.isEmpty {
-                let nodes = Phrase.list(unseen, conjunction: "or")
-                lines.append(
-                    "\(service.name) has never run on \(nodes) under Pacemaker, as far as the driver has seen."
-                )
-            }
-            return lines
+            let nodes = Set(service.nodes).subtracting(history.newHosts(of: service.name)).subtracting(failed)
+            if !nodes.isEmpty { unseen[nodes.sorted(), default: []].append(service.name) }
         }
+        return failures
+            + unseen.map { nodes, names in
+                "\(Phrase.list(names)) \(names.count == 1 ? "has" : "have") never run on "
+                    + "\(Phrase.list(nodes, conjunction: "or")) under Pacemaker, as far as the driver has seen."
+            }.sorted()
     }
 
     /// Without an answer from crm_simulate, the cost is an upper bound.

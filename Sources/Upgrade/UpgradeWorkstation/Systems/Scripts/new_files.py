@@ -1,6 +1,6 @@
 """Puts the files of an old node's archive on a new system. It runs on Python 3.6.
 
-    restore ARCHIVE OPTION...         for prepare.sh; see `parser`
+    restore ARCHIVE TREE... OPTION... for prepare.sh; see `parser`
     make KIND PATH MODE USER GROUP    for prepare.sh: a `directory`, or an empty `file`
     update TREE... OPTION...          for the driver: only the trees that were restored before, from standard input
 
@@ -24,12 +24,30 @@ import time
 from typing import IO, Dict, List, Set
 
 from node_text import BLOCK, digest, printable, say
-from path_kinds import COMMON, DISTRIBUTION, SYSTEM, ancestors, is_within
+from path_kinds import COMMON, DISTRIBUTION, INIT_FUNCTIONS, SYSTEM, ancestors, is_within
 
 STATE = "/var/lib/cluster-preparation"
 LEDGER = STATE + "/ledger.json"
 LINK = "link "
 DIRECTORY = "directory"
+# `pidof -m` omits the other instances of the calling script, which -x would find (pidof(8) of RHEL 6).
+FORMER_TOOLS = r"""# prepare.sh has added these stand-ins for tools that only the old system had.
+CONSOLETYPE=${CONSOLETYPE:-pty}
+usleep() { sleep "$1e-6"; }
+first_arguments() { { tr '\0' '\n' < "/proc/$1/cmdline"; } 2> /dev/null | head -n 2; }
+pidof() {
+    local word pid found= omitted=
+    for word; do
+        shift
+        if [ "$word" = -m ]; then omitted=$(first_arguments $$); else set -- "$@" "$word"; fi
+    done
+    for pid in $(command pidof "$@"); do
+        case $(first_arguments "$pid") in '' | "$omitted") ;; *) found="${found:+$found }$pid" ;; esac
+    done
+    [ -n "$found" ] && echo "$found"
+}
+
+"""
 
 
 class Ledger:
@@ -40,7 +58,7 @@ class Ledger:
                 stored = json.load(file)
         # By path, the `fingerprint` of what was put there.
         self.files: Dict[str, str] = stored.get("files", {})
-        # By tree, whether it may replace the system's files.
+        # By tree, whether it may replace the system's files. Only release 0.5.0 has restored some that may not.
         self.trees: Dict[str, bool] = stored.get("trees", {})
 
     def save(self) -> None:
@@ -129,21 +147,19 @@ class Restoration:
                 if not self.is_safe(path) or member.isdev() or member.issparse():
                     self.refused.append(path)
                     continue
-                replaces = trees[above[-1]] and path not in stock
-                if not (path in stock and self.has_unit(path)):
-                    self.put(archive, member, path, replaces)
+                # The new package's version of an unchanged default is the better one.
+                is_default = path in stock or bool(INIT_FUNCTIONS.match(path))
+                self.put(archive, member, path, trees[above[-1]] and not DISTRIBUTION.match(path), is_default)
         self.refused += [tree for tree in trees if tree not in present]
         self.remove_all_but(present, {tree for tree in trees if tree in present})
         self.ledger.trees.update(trees)
 
-    def has_unit(self, path: str) -> bool:
-        directory, name = os.path.split(path)
-        return directory == "/etc/init.d" and os.path.exists("/lib/systemd/system/%s.service" % name)
-
-    def put(self, archive: tarfile.TarFile, member: tarfile.TarInfo, path: str, replaces: bool) -> None:
+    def put(
+        self, archive: tarfile.TarFile, member: tarfile.TarInfo, path: str, replaces: bool, is_default: bool
+    ) -> None:
         current = fingerprint(path)
         ours = self.ledger.files.get(path)
-        if current and not ours and DISTRIBUTION.match(path):
+        if current and not ours and is_default:
             return
         # The administrator may have removed it.
         if self.options.command == "update" and not current and (ours or not os.path.isdir(os.path.dirname(path))):
@@ -160,10 +176,11 @@ class Restoration:
             draft = directory + "/draft"
             self.unpack(archive, member, draft)
             wanted = fingerprint(draft)
-            if current and (wanted == ours or not (ours or replaces or current == wanted)):
+            if current and wanted == ours:
                 return
             if current != wanted:
-                if current == DIRECTORY or path in self.busy or (current and ours and current != ours):
+                may_go = current == ours if ours else replaces and current != DIRECTORY
+                if current and (path in self.busy or not may_go):
                     self.kept.append(path)
                     return
                 if current:
@@ -185,6 +202,8 @@ class Restoration:
                 start = source.read(BLOCK)
                 if self.options.bash and os.path.basename(os.path.realpath("/bin/sh")) != "bash":
                     start = re.sub(rb"\A#! ?/bin/sh\b", b"#!/bin/bash", start)
+                if INIT_FUNCTIONS.match(member.name) and b"consoletype" in start:
+                    file.write(FORMER_TOOLS.encode())
                 file.write(start)
                 shutil.copyfileobj(source, file)
         set_owner(path, member.uname, member.gname, member.mode, member.uid, member.gid)
@@ -222,8 +241,6 @@ def parser() -> argparse.ArgumentParser:
     result = argparse.ArgumentParser()
     result.add_argument("command", choices=["restore", "update", "make"])
     result.add_argument("subjects", nargs="*")
-    result.add_argument("--replace", action="append", default=[], help="a tree that replaces the new system's files")
-    result.add_argument("--add", action="append", default=[], help="a tree of which only missing files are written")
     result.add_argument("--stock", type=str.splitlines, default=[], help="files that the site has never changed")
     result.add_argument("--shared", type=str.splitlines, default=[], help="the mount points of the shared storage")
     result.add_argument("--bash", action="store_true", help="the old /bin/sh was bash")
@@ -246,7 +263,7 @@ def main(arguments: List[str]) -> None:
                 work.restore(received, {tree: known[tree] for tree in options.subjects if tree in known})
         else:
             with open(options.subjects[0], "rb") as packed:
-                work.restore(packed, {**dict.fromkeys(options.add, False), **dict.fromkeys(options.replace, True)})
+                work.restore(packed, dict.fromkeys(options.subjects[1:], True))
     except (OSError, EOFError, KeyError, tarfile.TarError) as error:
         sys.exit(printable(str(error)))
     finally:
@@ -265,7 +282,7 @@ def main(arguments: List[str]) -> None:
         )
         return
     for path in work.kept:
-        say("kept %s, which differs from the record: it was changed here, or is in use" % printable(path))
+        say("kept %s, which differs from the record: it was edited, is in use, or is in /usr" % printable(path))
     for path in work.refused:
         say("refused %s: it is the system's own, lies behind a link, or is not in the archive" % printable(path))
     sys.exit(bool(work.refused))

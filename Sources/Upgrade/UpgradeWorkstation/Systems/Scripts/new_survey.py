@@ -7,6 +7,7 @@ import json
 import os
 import pwd
 import re
+import shlex
 import socket
 from typing import Any, Dict, List
 
@@ -17,6 +18,9 @@ from path_kinds import ancestors
 Question = Dict[str, Any]
 INCLUDE = re.compile(r"""(?im)^[ \t]*(?:!?include\w*|source|\.)[ \t=]+["']?([^\s"';]+)""")
 INCLUDE_LIMIT = 500
+# Few old systems have an account from here on, and packages take their ids from 100 up or from 999 down.
+FIRST_SPARE_ID = 700
+LAST_ORDINARY_ID = 60000
 
 
 def account(question: Question) -> List[str]:
@@ -34,7 +38,29 @@ def account(question: Question) -> List[str]:
     fact = "%s belongs to %s %d" % (question["subject"], label, question["id"])
     if not entries:
         return ["%s, but there is no %s %s" % (fact, question["kind"], question["names"][0])]
-    return ["%s, but %s has %s %s" % (fact, entries[0][0], label, entries[0][2])]
+    absence = "" if entries[0][0] == question["names"][0] else "there is no %s, and " % question["names"][0]
+    return ["%s, but %s%s has %s %s" % (fact, absence, entries[0][0], label, entries[0][2])]
+
+
+def renumbering(question: Question) -> List[str]:
+    """The commands that give an existing account its old id. The local files follow their owners."""
+    if question["kind"] not in ("user", "group"):
+        return []
+    is_user = question["kind"] == "user"
+    entries = pwd.getpwall() if is_user else grp.getgrall()
+    ids = {entry[0]: entry[2] for entry in entries}
+    name = next((name for name in question["names"] if name in ids), None)
+    if name is None or ids[name] > LAST_ORDINARY_ID:
+        return []
+    free = next(id for id in range(FIRST_SPARE_ID, LAST_ORDINARY_ID) if id not in ids.values())
+    rows = [line.split() for line in read("/etc/fstab").splitlines() if not line.lstrip().startswith("#")]
+    disks = sorted({"/"} | {row[1] for row in rows if row[2:] and re.match(r"ext\d|xfs|btrfs", row[2])})
+    tool, test, change = ("usermod -u", "-uid", "chown") if is_user else ("groupmod -g", "-gid", "chgrp")
+    commands = []
+    for each, id in [(holder, free) for holder in ids if ids[holder] == question["id"]][:1] + [(name, question["id"])]:
+        search = "find %s -xdev %s %d" % (" ".join(map(shlex.quote, disks)), test, ids[each])
+        commands.append("%s %d %s && %s -exec %s -h %d {} +" % (tool, id, shlex.quote(each), search, change, id))
+    return commands
 
 
 def members(question: Question) -> List[str]:
@@ -150,4 +176,5 @@ KINDS = {
 def main(arguments: List[str]) -> None:
     questions = [json.loads(argument) for argument in arguments]
     lacks = [KINDS.get(each["kind"], file)(each) if still_applies(each) else [] for each in questions]
-    answer({"lacks": lacks, "restored": list(LEDGER.trees)})
+    repairs = [renumbering(each) if lacks[index] else [] for index, each in enumerate(questions)]
+    answer({"lacks": lacks, "repairs": repairs, "restored": list(LEDGER.trees)})

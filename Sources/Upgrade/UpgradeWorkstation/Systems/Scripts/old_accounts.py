@@ -28,6 +28,15 @@ def owners_of(mount):
     return ["%s %s" % pair for pair in examples.items()]
 
 
+def name_of(id, is_group):
+    # type: (int, bool) -> str
+    """Empty without an account."""
+    try:
+        return (is_group and grp.getgrgid(id) or pwd.getpwuid(id))[0]
+    except (KeyError, OverflowError):
+        return ""
+
+
 def local_ids(path):
     # type: (str) -> dict[str, int]
     return dict(

@@ -9,7 +9,7 @@ from node_text import LONGEST_PATH, expanded, is_printable, ordered, read, token
 from old_accounts import Accounts
 from old_files import walk
 from old_packages import BASE, Packages  # noqa: F401
-from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, RUNTIME, SYSTEM, ancestors, is_within, own_tree
+from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, INIT_FUNCTIONS, RUNTIME, SYSTEM, ancestors, is_within, own_tree
 
 SCAN_LIMIT = 1000
 PATH_LIMIT = 20000
@@ -34,8 +34,9 @@ class Needs:
         self.shared = shared
         self.foreign = foreign
         self.accounts = Accounts()
-        # By path, whether it is the application's own, and so may replace what a new package has installed.
-        self.trees = {}  # type: dict[str, bool]
+        self.trees = {}  # type: dict[str, None]
+        # The files that the site has changed, although a package of the new system has to bring them.
+        self.edited = {}  # type: dict[str, None]
         # Directories and files that are needed without their content.
         self.places = {}  # type: dict[str, bool]
         self.state = []  # type: list[str]
@@ -73,7 +74,7 @@ class Needs:
             link = links[0]
             if not (COMMON.match(link) or SYSTEM.match(link) or RUNTIME.match(link) or self.is_packaged(link)):
                 if not is_within(link, self.shared):
-                    self.trees.setdefault(link, False)
+                    self.trees[link] = None
             path = os.path.join(os.path.realpath(os.path.dirname(link)), os.readlink(link)) + path[len(link) :]
         return "/"
 
@@ -120,6 +121,8 @@ class Needs:
         elif self.is_packaged(path):
             if os.path.isfile(path):
                 self.use_package(self.packages.owner(given) or self.packages.owner(path))
+                if self.packages.is_edited(path):
+                    self.edited[path] = None
             if is_program and not BASE.match(self.packages.owner(path)) and re.search("bin/|libexec/", given):
                 self.programs[os.path.normpath(given)] = True
         elif RUNTIME.match(path) or DISPOSABLE.match(path) or not (os.path.isfile(path) or os.path.isdir(path)):
@@ -146,11 +149,9 @@ class Needs:
 
     def keep(self, path, is_own, is_program):
         # type: (str, bool, bool) -> None
-        is_functions = path.endswith("/init.d/functions")
-        replaces = (is_own or not path.startswith("/etc/")) and not DISTRIBUTION.match(path) and not is_functions
-        self.trees[path] = self.trees.get(path) or replaces
+        self.trees[path] = None
         self.place(os.path.dirname(path))
-        if is_functions:
+        if INIT_FUNCTIONS.match(path):
             return
         if os.path.isdir(path):
             for below, status in walk(path, self.shared + self.foreign, SCAN_LIMIT):

@@ -44,7 +44,8 @@ class Packages:
         pipe = os.popen(RPM_QUERY)
         name = ""
         for line in getattr(pipe, "buffer", pipe):
-            fields = decode(line).rstrip("\n").split(" ", 2)
+            # For a package without files, RHEL 5 prints this word and no newline (rpmdb/header.c:3318 in rpm 4.4.2.3).
+            fields = re.sub(r"^(\(none\))+", "", decode(line)).rstrip("\n").split(" ", 2)
             if len(fields) == 3 and fields[0] == "package":
                 name = fields[1]
                 self.versions[name] = fields[2]
@@ -97,6 +98,12 @@ class Packages:
             return bool(self.owner(path))
         known = self.digests.get(self.listed(path), "")
         return len(known) in ALGORITHMS and os.path.isfile(path) and digest(path, ALGORITHMS[len(known)]) == known
+
+    def is_edited(self, path):
+        # type: (str) -> bool
+        """Whether a package's text file is known to have changed. prelink changes the programs of a sound system."""
+        has_digest = len(self.digests.get(self.listed(path), "")) in ALGORITHMS
+        return has_digest and not self.is_stock(path) and "\0" not in read(path)
 
     def configuration(self, name):
         # type: (str) -> list[str]

@@ -17,6 +17,7 @@ from old_files import foreign_mounts, loose_mounts, owner, size, version, walk, 
 from old_needs import Needs
 from old_packages import Packages
 from old_processes import Processes
+from old_related import Related
 from path_kinds import DISTRIBUTION, PASSWORDS, ancestors, is_within, own_tree
 
 SECRETS_PER_FILE = 16
@@ -50,6 +51,7 @@ class Survey:
         self.saved = {}  # type: dict[str, list[tuple[str, os.stat_result]]]
         self.counted = {}  # type: dict[str, bool]
         self.left_out = {}  # type: dict[str, str]
+        self.related = Related(self.packages, self.shared + self.foreign + self.loose, self.entries_left)
 
     def real(self, path):
         # type: (str) -> str
@@ -136,11 +138,8 @@ class Survey:
             return bool([above for above in ancestors(path) if above in needs.trees and above in self.saved])
 
         state = {}  # type: dict[str, None]
-        own = {}  # type: dict[str, None]
         for path in needs.state:
             state.update(dict.fromkeys(ancestors(path)))
-        for path in [path for path in needs.trees if needs.trees[path]]:
-            own.update(dict.fromkeys(ancestors(path)))
         trees = []
         requirements = self.requirements(service, needs)
         for tree in ordered(list(needs.trees)):
@@ -148,9 +147,7 @@ class Survey:
                 needs.place(tree)
             elif not is_in_tree(os.path.dirname(tree)):
                 entries = self.saved[tree]
-                trees.append(
-                    {"path": tree, "version": version(entries), "replaces": tree in own, "isState": tree in state}
-                )
+                trees.append({"path": tree, "version": version(entries), "isState": tree in state})
                 for path, status in entries:
                     needs.accounts.add(status.st_uid, status.st_gid)
                     if PASSWORDS.match(path) and stat.S_ISREG(status.st_mode):
@@ -163,6 +160,8 @@ class Survey:
             needs.accounts.add(os.stat(path).st_uid, os.stat(path).st_gid)
         if needs.is_cut_short:
             self.left_out[service["service"][0]] = "names or opens too many files, so not all were followed"
+        for path in needs.edited:
+            self.left_out[path] = "was changed, but belongs to a package"
         result = needs.accounts.describe(service["mount"])
         result.update(
             {
@@ -173,6 +172,7 @@ class Survey:
                 "servers": ordered(needs.servers),
                 "locales": ordered(needs.locales),
                 "requirements": requirements,
+                "leftBehind": self.related.files(service, needs, self.counted),
                 "processFacts": service.get("process", [])[-FACT_LIMIT:],
                 "ownerFacts": service.get("owner", []),
             }
@@ -245,11 +245,16 @@ def main(arguments):
     services = dict([(service["service"][0], survey.describe(service, needs)) for service, needs in examined])
     hosts = [line.split("#")[0].split() for line in read("/etc/hosts").splitlines()]
     etc = walk("/etc", survey.shared + survey.foreign + oversized, int(request[0]["entries"][0]))
+    for path in ordered(survey.related.found):
+        etc += walk(path, [], 1)
+    # The new package's script of that name would read other settings.
+    scripts = [path for _, needs in examined for path in needs.own_programs if needs.named_by.get(path) == ""]
+    stock = [path for path in ordered(list(survey.counted)) if is_default(path, survey.packages)]
     answer(
         {
             "services": services,
             "packages": survey.packages.versions,
-            "stock": [path for path in ordered(list(survey.counted)) if is_default(path, survey.packages)],
+            "stock": [path for path in stock if path not in scripts],
             "hosts": [fields for fields in hosts if fields[1:]],
             "hasBashAsShell": os.path.basename(os.path.realpath("/bin/sh")) == "bash",
             "etcVersion": version(worth_saving(etc)),

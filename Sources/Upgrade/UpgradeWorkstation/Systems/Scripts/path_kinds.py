@@ -8,7 +8,8 @@ def _trees(patterns):
     return re.compile("(%s)(/|$)" % "|".join(patterns.split()))
 
 
-# It describes the system or the cluster stack, and so never goes from an old system to a new one.
+# It describes the system or the cluster stack, and so never goes from an old system to a new one. rgmanager's agents
+# generate their files in /etc/cluster/TYPE/TYPE:NAME.
 SYSTEM = _trees(r"""
     /(boot|dev|proc|sys|selinux|tmp) /(usr/)?lib(64)?/(modules|firmware|systemd|udev|locale|gconv|security)
     /etc/(passwd|group|shadow|gshadow|subuid|subgid|sudoers|login\.defs|shells|securetty|skel|security)(-|\.d)?
@@ -17,7 +18,8 @@ SYSTEM = _trees(r"""
     /etc/(hosts|host\.conf|hostname|resolv\.conf|nsswitch\.conf|gai\.conf|networks?|NetworkManager|services|protocols)
     /etc/(profile|bashrc|bash\.bashrc|environment|inputrc|localtime|timezone|adjtime|locale\.\w+|issue|motd)(\.d)?
     /etc/([^/]*-release|debian_version|alternatives|apt|dpkg|dnf|rpm|selinux|apparmor(\.d)?|audit|ssh|ufw|firewalld)
-    /etc/(r?syslog\.(conf|d)|tmpfiles\.d|dbus-1|exports|cluster|corosync|pacemaker|ringbridge|rc\.d/rc[^/]*)
+    /etc/(r?syslog\.(conf|d)|tmpfiles\.d|dbus-1|exports|corosync|pacemaker|ringbridge|rc\.d/rc[^/]*)
+    /etc/cluster/(\.?cluster\.conf[^/]*|cman-notify\.d|[^/]+/[^/]+:[^/]*)
     /etc/sysconfig/(network[^/]*|init|i18n|clock|keyboard|kernel|grub|selinux|ip6?tables[^/]*|authconfig|sshd)
     /etc/sysconfig/(cman|cluster|rgmanager|corosync|pacemaker) /etc/default/(rcS|locale|grub|useradd|ssh|nss)
     /etc/(pki|ssl)/(.*/)?(ca-bundle[^/]*|ca-certificates\.crt|ca-trust|openssl\.cnf|nssdb|rpm-gpg)
@@ -33,7 +35,7 @@ COMMON = re.compile(
         / /(home|media|mnt|opt|root|srv|usr|usr/local|var|run|run/lock) /root/\.ssh
         (/usr|/usr/local)?/(s?bin|etc|games|include|lib|lib32|lib64|libexec|man|share|src|var)
         /var/(cache|db|empty|lib|local|lock|log|mail|opt|run|spool|tmp)
-        /etc/(default|sysconfig|opt|rc\.d|(rc\.d/)?init\.d|xinetd\.d|(pki|pki/tls|ssl)(/certs|/private)?)
+        /etc/(cluster|default|sysconfig|opt|rc\.d|(rc\.d/)?init\.d|xinetd\.d|(pki|pki/tls|ssl)(/certs|/private)?)
         """.split()
     )
 )
@@ -41,6 +43,7 @@ DISTRIBUTION = _trees(r"/(s?bin|lib|lib32|lib64) /usr(?!/local(/|$))")
 RUNTIME = _trees("/run /var/run /var/lock")
 # A program fills these again, but may be unable to create them.
 DISPOSABLE = _trees(r"/var/(cache|tmp) /var/log .*/logs?$ .*/logs?/[^/]*([._-]log|\.out)[^/]*$ .*\.(pid|sock)$")
+INIT_FUNCTIONS = re.compile(r".*/init\.d/functions$")
 PASSWORDS = re.compile(r".*/[^/]*(passw|passdb|sasldb)[^/]*$")
 
 

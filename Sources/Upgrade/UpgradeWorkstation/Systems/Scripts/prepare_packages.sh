@@ -57,7 +57,7 @@ select_packages() {
         for name in $choices; do
             ! is_available "$name" || { selected="$selected $name" && continue 2; }
         done
-        $report "no repository has the package ${choices##* }: add one, or install what replaces it"
+        $report "no repository has the package ${choices##* }: add one, or replace the package in prepare.sh"
     done
 }
 
@@ -66,9 +66,9 @@ packages() {
     [ "$1" = "$manager" ] || return 0
     shift
     has corosync || : > "$state/stack-is-new"
-    select_packages fail "$@"
+    select_packages block "$@"
     # shellcheck disable=SC2086
-    [ -z "$selected" ] || install_now $selected || fail "$manager could not install$selected"
+    [ -z "$selected" ] || install_now $selected || block "$manager could not install$selected"
     # Debian enables them with a configuration of its own. The driver does so when the node has joined.
     if [ -e "$state/stack-is-new" ] && has corosync; then
         disable pacemaker corosync corosync-qdevice
@@ -81,10 +81,10 @@ likely_packages() {
     local name
     [ "$1" = "$manager" ] || return 0
     shift
-    select_packages note "$@"
+    select_packages gap "$@"
     # shellcheck disable=SC2086
     [ -z "$selected" ] || install_now $selected || for name in $selected; do
-        install_now "$name" || fail "$manager could not install $name"
+        install_now "$name" || block "$manager could not install $name"
     done
 }
 
@@ -119,7 +119,7 @@ program() {
             [ ! -x "$found" ] || { link "$path" "$found" && return; }
         done
     done
-    note "the services name $path, which this system lacks"
+    gap "the services name $path, which this system lacks"
 }
 
 # Usage: fence_agents PATH... The record lacks an agent that was a link, or came from a vendor's package.

@@ -1,6 +1,6 @@
 # shellcheck shell=dash
 # shellcheck disable=SC2034,SC2154 # prepare.sh and the other two libraries share the variables.
-# The steps of prepare.sh. Each can be repeated. After a failure the others still run, and `finish` lists what is left.
+# The steps of prepare.sh. Each can be repeated. After a failure the others still run, unless they need its result.
 
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C
 export DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 NEEDRESTART_SUSPEND=1 LVM_SUPPRESS_FD_WARNINGS=1
@@ -11,12 +11,17 @@ lvm_conf=/etc/lvm/lvm.conf
 lvm_mark='# set by prepare.sh'
 newline='
 '
-option=${1-} failures='' notes='' shared='' claimed='' has_lists=''
+option=${1-} failures='' notes='' shared='' claimed='' has_lists='' is_blocked=false has_gaps=false
 
 has() { command -v "$1" > /dev/null; }
 say() { printf '%s\n' "$1"; }
 note() { notes="${notes}note: $1$newline"; }
 fail() { failures="${failures}FAILED: $1$newline"; }
+# For something that the services may or may not need.
+gap() { note "$1" && has_gaps=true; }
+# For a failure after which later steps would do what no further run could undo.
+block() { fail "$1" && is_blocked=true; }
+stop_if_blocked() { ! $is_blocked || { note 'the later steps have not run' && finish; }; }
 try() { "$@" || { fail "$*" && return 1; }; }
 refuse() { say "prepare.sh: $1" >&2 && exit 2; }
 is_active() { [ -d /run/systemd/system ] && systemctl -q is-active -- "$1"; }
@@ -57,7 +62,7 @@ begin() {
     [ -n "$option" ] || refuse "this system has neither the name nor an address of $1: set one, or pass --anywhere"
     if has apt-get && [ -d /var/lib/dpkg ]; then manager=apt; elif has dnf; then manager=dnf; else
         manager=none
-        note 'this system has neither apt nor dnf: install the equivalents of the packages in prepare.sh, and repeat it'
+        gap 'this system has neither apt nor dnf: install the equivalents of the packages in prepare.sh, and repeat it'
     fi
     install -d -m 700 $state && cd / || exit
     exec < /dev/null
@@ -65,13 +70,17 @@ begin() {
     trap 'exit 1' HUP INT TERM
     # A minimal RHEL lacks it, and the accounts need it.
     has tar || packages $manager tar
+    has tar || block 'tar is not installed'
+    stop_if_blocked
 }
 
 finish() {
     printf %s "$notes$failures"
     [ ! -d $state/replaced ] || say "$state/replaced has the files that were replaced."
     [ -z "$failures" ] || { say 'The system is not prepared: fix the failures, and run this again.' && exit 1; }
-    say 'The system is prepared.'
+    if $has_gaps; then say 'The script has done its part, but the system lacks what the notes name.'; else
+        say 'The system is prepared.'
+    fi
 }
 
 host_name() {
@@ -108,7 +117,7 @@ host_keys() {
     local type key draft=$state/key is_changed=false has_key=false
     for type in rsa ecdsa ed25519; do
         key=/etc/ssh/ssh_host_${type}_key
-        (umask 077 && tar -xOf "$here/etc.tar" ".$key" > $draft 2> /dev/null) || continue
+        (umask 077 && old_file $key > $draft) || continue
         has_key=true
         [ "$(cat $draft)" != "$(cat $key 2> /dev/null)" ] || continue
         ssh-keygen -y -P '' -f $draft > $draft.pub ||
@@ -161,27 +170,31 @@ shared_groups() {
 
 put() { python3 -B -E "$here/new_files.py" "$@" --shared="$shared" || fail "$1 $2 ${3-}: the cause is above"; }
 
-# Usage: restore SOURCE [--bash] [--replace PATH]... [--add PATH]... `--add` writes only the files that are missing.
+# Usage: restore SOURCE PATH... [--bash]
 restore() {
     local source="$here/$1"
     shift
     put restore "$source.tar" "$@" --stock="$(cat "$source.stock")"
     for source; do
         relabel "$source"
-        note_missing_loaders "$source"
+        provide_loaders "$source"
     done
 }
 
 # A program of a 32-bit node does not start on a 64-bit system without its loader. The file's start has that path.
-note_missing_loaders() {
+provide_loaders() {
     local program loader
     case $1 in /*) ;; *) return 0 ;; esac
     while IFS= read -r program; do
         [ -f "$program" ] || continue
         [ "$(head -c 4 -- "$program" | tr -cd ELF)" = ELF ] || continue
         loader=$(head -c 1024 -- "$program" | grep -aom 1 '/lib[0-9]*/ld[[:alnum:]._-]*') || continue
+        if [ ! -e "$loader" ] && [ "$loader" = /lib/ld-linux.so.2 ]; then
+            likely_packages apt libc6-i386 < /dev/null
+            likely_packages dnf glibc.i686 < /dev/null
+        fi
         [ -e "$loader" ] ||
-            note "$(say "$program" | tr -c '[:print:]\n' '?') cannot run without $loader: rebuild it, or install that"
+            gap "$(say "$program" | tr -c '[:print:]\n' '?') cannot run without $loader: rebuild it, or install that"
     done << END
 $(find "$1" -xdev -type f -perm /111 2> /dev/null)
 END

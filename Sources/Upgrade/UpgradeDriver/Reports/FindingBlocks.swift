@@ -1,0 +1,41 @@
+import Reporting
+
+/// The findings about services, as someone can read them at night: a block for each service, and the rest in a file.
+extension DriverOutcome {
+    private static let fileWidth = 120
+
+    private var allFindings: [Obstacle] { seen + (laterFindings ?? []) }
+
+    package var hasFindingsAboutServices: Bool { allFindings.contains { $0.service != nil } }
+
+    /// For `findingsFile`.
+    package var findingsInFull: String {
+        let paragraphs = [summary] + allFindings.map { "\n  " + $0.sentence.visible.replacing(" | ", with: "\n  ") }
+        return TextWrap.paragraphs(paragraphs.joined(separator: "\n"), width: Self.fileWidth) + "\n"
+    }
+
+    func lines(for findings: [Obstacle]) -> [String] {
+        guard let findingsFile, findings.contains(where: { $0.service != nil }) else {
+            return findings.map { "  \($0.sentence)" }
+        }
+        var lines = findings.filter { $0.service == nil }.map { "  \($0.sentence)" }
+        let byService = Dictionary(grouping: findings.filter { $0.service != nil }) { $0.service ?? "" }
+        for (service, own) in byService.sorted(by: { $0.key < $1.key }) {
+            let nodes = Set(own.compactMap(\.node)).sorted()
+            lines += ["", service + (nodes.isEmpty ? "" : " on \(Phrase.list(nodes))")]
+            var shown: Set<[String]> = []
+            for finding in own where shown.insert(finding.shortLines).inserted {
+                let affected = own.filter { $0.shortLines == finding.shortLines }.compactMap(\.node)
+                let place = Set(affected) == Set(nodes) || affected.isEmpty ? "" : "\(Phrase.list(affected)): "
+                lines += finding.shortLines.enumerated().map { "  \($0 == 0 ? place : "")\($1)" }
+            }
+        }
+        return lines + ["", "\(findingsFile) has the full text, and the waivers."]
+    }
+}
+
+extension Obstacle {
+    fileprivate var shortLines: [String] { brief ?? [text] }
+
+    var warningOfHandover: String { "This will stop a handover. \(sentence)." }
+}

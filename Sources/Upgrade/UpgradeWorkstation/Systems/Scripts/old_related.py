@@ -1,0 +1,87 @@
+"""Finds the site's files that concern a service, but that no new system gets: cron jobs, limits and the like."""
+
+import os
+import re
+import stat
+
+from node_text import COMMENT, is_printable, ordered, read
+from old_accounts import name_of
+from old_files import walk
+from old_needs import Needs  # noqa: F401
+from old_packages import Packages  # noqa: F401
+from path_kinds import COMMON, DISTRIBUTION, INIT_FUNCTIONS
+
+CRONTABS = "/var/spool/cron"
+PLACES = ["/etc", CRONTABS, "/usr/local/bin", "/usr/local/sbin", "/usr/local/etc", "/root/bin"]
+# prepare.sh or the conversion has a step for these, or a tool has generated them.
+SETTLED = re.compile(
+    r"/etc/(g?shadow|passwd|group|sub[ug]id|hosts|fstab|mtab|shells|blkid|lvm|selinux|prelink)\b"
+    r"|/etc/cluster/(\.?cluster\.conf|[^/]+/[^/]+:)|.*(~|\.(rpm|dpkg-|ucf-)\w+)$"
+)
+LIMITS = "/etc/security/limits"
+LIMIT_FOR_ALL = re.compile(r"(?m)^[ \t]*\*[ \t]")
+# These accounts, and these words for a script, occur in much that concerns no service.
+ORDINARY = "root bin daemon adm sys mail nobody nogroup users tty disk lock functions".split()
+FILE_LIMIT = 200
+
+
+class Related:
+    def __init__(self, packages, skipped, limit):
+        # type: (Packages, list[str], int) -> None
+        self.packages = packages
+        self.found = []  # type: list[str]
+        self.texts = {}  # type: dict[str, str]
+        for place in PLACES:
+            for path, status in walk(place, skipped, limit):
+                if stat.S_ISREG(status.st_mode) and is_printable(path) and not SETTLED.match(path):
+                    text = read(path)
+                    if "\0" not in text and not packages.is_stock(path):
+                        self.texts[path] = COMMENT.sub("", text)
+
+    def files(self, service, needs, saved):
+        # type: (dict[str, list[str]], Needs, dict[str, bool]) -> list[str]
+        """Those that are not `saved`, and have the name of the service or mention it, or mention such a file."""
+        names = [name for name in self.names(service, needs) if name and name not in ORDINARY]
+        paths = service["mount"] + list(needs.trees) + list(needs.own_programs) + list(needs.places)
+        paths = [path for path in paths if self.is_distinctive(path)]
+        texts = dict([(path, text) for path, text in self.texts.items() if self.listed_name(path) not in saved])
+        found = self.mentioning(texts, names + paths + service.get("address", []))
+        for path, text in texts.items():
+            is_namesake = [word for word in re.split(r"[._-]", os.path.basename(path)) if word in names]
+            is_for_all = path.startswith(LIMITS) and service.get("process") and LIMIT_FOR_ALL.search(text)
+            if is_namesake or os.path.basename(path) in names or is_for_all:
+                found.append(path)
+        programs = [path for path in found if not path.startswith("/etc/") and not path.startswith(CRONTABS)]
+        found = ordered(found + self.mentioning(texts, programs + [os.path.basename(path) for path in programs]))
+        needs.is_cut_short = needs.is_cut_short or len(found) > FILE_LIMIT
+        self.found += found[:FILE_LIMIT]
+        return found[:FILE_LIMIT]
+
+    def names(self, service, needs):
+        # type: (dict[str, list[str]], Needs) -> list[str]
+        """Of its scripts and servers, and of the accounts that have its processes or its shared files."""
+        names = [os.path.basename(path) for path in needs.own_programs if needs.named_by.get(path) == ""]
+        names += [name for name in needs.used if needs.used[name] and not re.match("python|perl|ruby|java", name)]
+        for fact in service.get("process", []) + service.get("owner", []):
+            kind, value = fact.split(" ")[:2]
+            if kind in ("uid", "owner", "gid"):
+                names.append(name_of(int(value), kind == "gid"))
+        return names
+
+    def is_distinctive(self, path):
+        # type: (str) -> bool
+        """A package's unchanged file may serve any program."""
+        if COMMON.match(path) or DISTRIBUTION.match(path) or INIT_FUNCTIONS.match(path):
+            return False
+        return path.startswith("/etc/init.d/") or not self.packages.is_stock(path)
+
+    def listed_name(self, path):
+        # type: (str) -> str
+        return path.replace("/etc/rc.d/init.d/", "/etc/init.d/")
+
+    def mentioning(self, texts, words):
+        # type: (dict[str, str], list[str]) -> list[str]
+        if not words:
+            return []
+        pattern = re.compile(r"(?<![\w.-])(%s)(?![\w-]|\.\d)" % "|".join([re.escape(word) for word in ordered(words)]))
+        return [path for path, text in texts.items() if pattern.search(text)]
