@@ -86,7 +86,7 @@ class TestStarts(unittest.TestCase):
         agent = request.primitive(
             "ocf:heartbeat:pgsql", pgctl=f"{PROGRAMS}/pg_ctl", psql=f"{PROGRAMS}/psql", pgdata=f"{MOUNT}/pg"
         )
-        self.assertRegex(self.ask(request.line(agent, ADDRESS, [5432], sample)), "^passed.*its real data")
+        self.assertRegex(self.ask(request.line(agent, ADDRESS, [5432], sample)), "^passed.*the real data")
 
     def test_a_directory_that_a_reboot_removes_fails_with_its_cause(self) -> None:
         self.shell("mkdir /run/orders")
@@ -108,7 +108,10 @@ class TestStarts(unittest.TestCase):
 
     def test_a_greeting_that_is_an_error_fails(self) -> None:
         self.host.path("/etc/greet").write_text(GREETER)
-        for text, verdict in (("220 version 3", "^passed"), ("500 OOPS", '^failed .*:21 greets with "500 OOPS"')):
+        for text, verdict in (
+            ("220 version 3", "^passed"),
+            ("500 OOPS", "^failed .*:21 greets with an error . 500 OOPS"),
+        ):
             script = self.init_script("app", f"python3 /etc/greet '{text}' &", stop="pkill -f etc/greet")
             self.assertRegex(self.ask(request.line(script, ADDRESS, [21], greets=True)), verdict)
 
@@ -121,6 +124,10 @@ class TestStarts(unittest.TestCase):
     def test_a_limit_of_the_isolation_is_no_fault_of_the_service(self) -> None:
         self.assertRegex(self.script("mount -t tmpfs none /mnt"), "^hindered . a test start may not mount")
         self.assertRegex(self.script("bash -c ': > /dev/tcp/192.0.2.1/389'"), "^hindered . .* no other host")
+
+    def test_colours_fail_because_pacemaker_would_lose_the_result(self) -> None:
+        self.assertRegex(self.script(r"printf '\033[1;32mOK'"), "^failed . the start of app prints control characters")
+        self.assertRegex(self.script(r"printf '\tOK\r\n'"), "^passed")
 
     def test_a_call_of_systemd_has_no_verdict(self) -> None:
         self.assertRegex(self.script("systemctl start dbus"), "^hindered . it calls systemd")

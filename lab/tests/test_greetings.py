@@ -36,7 +36,8 @@ def answer_to(first: bytes) -> str:
 
         def greet() -> None:
             with server.accept()[0] as client:
-                client.sendall(first)
+                client.sendall(first[:2])
+                client.sendall(first[2:])
 
         thread = threading.Thread(target=greet)
         thread.start()

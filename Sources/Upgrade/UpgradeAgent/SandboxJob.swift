@@ -121,7 +121,7 @@ struct SandboxJob: Encodable {
             obstruction = excluded.last ?? "it consists of storage"
         }
         allowsLeftovers = members.contains { $0["rgmanager_leftovers"] == "keep" }
-        if !service.mounts.isEmpty { omissions.append("its storage and its real data") }
+        if !service.mounts.isEmpty { omissions.append("the storage and the real data") }
         if let reason = excluded.last {
             let ids = Set(service.members.map(\.id))
             let rest = members.filter { !ids.contains($0.id) && !Self.storageTypes.contains($0.unwrapped.type) }

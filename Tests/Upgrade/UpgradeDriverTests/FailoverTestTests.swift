@@ -72,7 +72,7 @@ import UpgradeModel
     @Test func withoutItFinishNamesTheUntriedNodes() throws {
         let cluster = try upgraded { $0.editServices { if $0.group == "web" { $0.nodes = ["n1", "n3"] } } }
         let text = try tasks(cluster)
-        #expect(text.contains("service:db has never run on n2 or n3 under"))
+        #expect(text.contains("service:db and service:app have never run on n2 or n3 under"))
         #expect(text.contains("service:web has never run on n3 under"))
     }
 

@@ -46,7 +46,7 @@ import Testing
 
     @Test func aGreetingArrivesAsText() {
         let endpoints = [21, 25].map { Endpoint("192.0.2.1", port: $0) }
-        let round = PortRound.list("0.0 error=500_OOPS* greeting\n1.0", of: endpoints, from: "n1", endingAt: 1)?.first
+        let round = PortRound.list("0.0 error=500~OOPS* greeting\n1.0", of: endpoints, from: "n1", endingAt: 1)?.first
         #expect(endpoints.map { round?.results[$0] } == [.init(.error("500 OOPS"), isLocal: true), .init(.greeting)])
     }
 }

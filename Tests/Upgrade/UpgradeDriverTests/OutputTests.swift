@@ -62,7 +62,7 @@ import Testing
         cluster.onEntry = { [unowned cluster] in if $0.step == .removeService { cluster.now += 20 } }
         _ = try cluster.driver().apply()
         let texts = cluster.events.filter { $0.event == .outage && $0.text.contains("web") }.map(\.text)
-        #expect(texts.first?.hasPrefix("service:web is moving") == true, "\(texts)")
+        #expect(texts.isEmpty != fails, "\(texts)")
         #expect(texts.contains { $0.contains("down") } == fails && texts.contains { $0.contains("outage") } == fails)
     }
 

@@ -128,14 +128,14 @@ import UpgradeDriver
         #expect(shop.new["/etc/shadow"]?.contains("ann:$6$") == true)
     }
 
-    /// It calls what RHEL 6's does (rc.d/init.d/functions:19, 134 and 356 in initscripts, rhel6-branch).
+    /// It calls what RHEL 6's does (rc.d/init.d/functions:19, 43, 134 and 356 in initscripts, rhel6-branch).
     @Test func redHatsFunctionsWorkWithoutRedHatsTools() throws {
         let shop = try RecordedShop()
         for old in [shop.oak, shop.elm] {
             try old.must(
                 #"""
                 put /etc/rc.d/init.d/functions '[ "$CONSOLETYPE" ] || CONSOLETYPE=$(/sbin/consoletype)' \
-                    'runs() { usleep 1000; pidof -c -m -o $$ -o %PPID -x "$1"; }'
+                    '[ $CONSOLETYPE = serial ] || echo colours' 'runs() { usleep 1000; pidof -c -m -o $$ -o %PPID -x "$1"; }'
                 """#
             )
         }

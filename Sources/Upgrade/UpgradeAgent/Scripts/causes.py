@@ -8,7 +8,7 @@ import threading
 from typing import Dict, Iterable, Iterator, List, Tuple
 
 from . import data, runtime
-from .system import CHANGES, HOME, Fields, is_below
+from .system import CHANGES, HOME, Fields, is_below, run
 
 SYSLOG = HOME + "/syslog"
 TRACE = HOME + "/trace"
@@ -18,6 +18,7 @@ TAIL_BYTES = 1 << 16
 TRACE_BYTES = 16 << 20
 LINE_LENGTH = 2000
 LINES_PER_SOURCE = 3
+FIRST_UPSET_PACEMAKER = (2, 1, 8)
 EXIT_REASON = "ocf-exit-reason:"
 COMPLAINT = re.compile(
     r"(?<!-W)error\b|fatal|fail|emerg|denied|not permitted|no such|not found|not exist|cannot|can't|could ?n.t"
@@ -25,7 +26,7 @@ COMPLAINT = re.compile(
     re.IGNORECASE,
 )
 NOISE = re.compile(
-    r"\[(Note|Warning)\]|warning:|WARNING|\b(INFO|DEBUG):|<debug>|pam_\w+\(|reliably determine|^crm_\w+: "
+    r"\[(Note|Warning)\]|warning:|WARNING|\b(INFO|DEBUG):|<debug>|pam_\w+\(|reliably determine|consoletype|^crm_\w+: "
 )
 NEEDS_NODE = re.compile(
     r"not been booted with systemd|Failed to connect to .*bus|Running in chroot"
@@ -54,6 +55,16 @@ def tail(path: str, offset: int = 0, limit: int = TAIL_BYTES) -> List[str]:
         return []
     text = "" if b"\0" in content else re.sub(r"\x1b\[[0-9;]*[A-Za-z]", "", content.decode(errors="replace"))
     return [" ".join(line[:LINE_LENGTH].split()) for line in text.splitlines() if line.strip()]
+
+
+def upsets_pacemaker(path: str, offset: int) -> bool:
+    """It puts a control character of the output into XML that it cannot read (lib/common/xml.c:1025 in 3.0.0)."""
+    with open(path, "rb") as file:
+        file.seek(offset)
+        if not re.search(rb"[\x01-\x08\x0b\x0c\x0e-\x1f]", file.read(TAIL_BYTES)):
+            return False
+    version = re.search(r"(\d+)\.(\d+)\.(\d+)", run("pacemakerd", "--version"))
+    return not version or tuple(map(int, version.groups())) >= FIRST_UPSET_PACEMAKER
 
 
 def files_in(top: str) -> Iterator[Tuple[str, int]]:

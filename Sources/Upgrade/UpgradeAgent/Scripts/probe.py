@@ -24,6 +24,8 @@ ICMP_LIMIT = 1000
 # The replies 4xx and 5xx of SMTP, FTP and NNTP, and the first words with which other servers turn a client away.
 REFUSAL = re.compile(r"(?i)[45]\d\d\b|\W*(err|error|bye|no|bad|fail\w*|fatal|oops|denied|traceback|\w+ denied)\b")
 QUOTED_LENGTH = 160
+# In a quotation, which is one word of the output.
+BLANK = "~"
 
 
 def create(address, kind):
@@ -128,15 +130,23 @@ def http_status(address, port):
 def greeting(address, port, seconds):
     # type: (str, int, float) -> str
     """Only text counts. MySQL, whose greeting is binary, blocks a host that hangs up on it too often."""
+    text = ""
     try:
         sock = create(address, socket.SOCK_STREAM)
         sock.settimeout(seconds)
         sock.connect((address, port))
-        line = str(re.sub("[^ -~]", "\0", sock.recv(1024).decode("latin-1").strip().split("\n")[0].strip()))
+        # vsftpd sends its line in pieces.
+        while "\n" not in text.lstrip() and len(text) < QUOTED_LENGTH:
+            piece = sock.recv(QUOTED_LENGTH).decode("latin-1")
+            if not piece:
+                break
+            text += piece
+            sock.settimeout(INTERVAL)
     except socket.error:
-        return "open"
+        pass
+    line = str(re.sub("[^ -~]", "\0", text.strip().split("\n")[0].strip()))
     if REFUSAL.match(line):
-        return "error=" + re.sub("[ \0*]", "_", line[:QUOTED_LENGTH])
+        return "error=" + re.sub("[ \0*]", BLANK, line[:QUOTED_LENGTH])
     return line and "\0" not in line[:4] and "greeting" or "open"
 
 

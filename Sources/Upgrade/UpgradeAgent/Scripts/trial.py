@@ -24,6 +24,7 @@ TRACE_SECONDS = 10
 # A server may first look the client's name up, which only times out here.
 GREETING_SECONDS = 40
 REFUSALS = 25
+SILENCE = "does not answer"
 DETAILS = 8
 AGENT_LOGS = ("/var/log/rgmanager-wrapper", "/var/log/cluster")
 
@@ -95,39 +96,45 @@ class Trial:
 
     def _require(self, member: Fields, action: str) -> None:
         seconds = member["startLimit"] if action == "start" else member["otherLimit"]
+        offset = os.path.getsize(self._output) if os.path.exists(self._output) else 0
         status = self._call(member, action, seconds)
+        if status == 0 and causes.upsets_pacemaker(self._output, offset):
+            remedy = "Pacemaker would lose the result, and wait for its timeout: let the script print plain text"
+            summary = f"the {action} of {member['id']} prints control characters, such as colours"
+            raise Outcome(Verdict.FAILED, summary, [remedy])
         if status != 0:
             fault = f"has not ended within {seconds:.0f} s" if status is None else f"exits with {status}"
             raise self._failure(f"the {action} of {member['id']} {fault}", None if action == "stop" else member)
 
     def _await_port(self, port: Fields, started: float) -> None:
-        def fault() -> Optional[str]:
-            if probe.probe([(port["address"], port["number"], "tcp")]) != ["open"]:
-                return "does not answer"
-            if port.get("greets"):
-                return self._greeting_fault(port)
-            answer = probe.http_status(port["address"], port["number"]) if port.get("statuses") else "open"
-            return None if answer == "open" or int(answer) in port["statuses"] else f"answers with HTTP {answer}"
-
         def is_settled() -> bool:
-            faults.append(fault())
+            faults.append(self._port_fault(port))
             # A server that is still starting may refuse its first clients, but does not need minutes for that.
-            refusals = sum("greets" in (each or "") for each in faults)
+            refusals = sum(bool(each and each.details) for each in faults)
             return not faults[-1] or not self._processes() or refusals > REFUSALS
 
-        faults: List[Optional[str]] = []
+        faults: List[Optional[Outcome]] = []
         wait_until(is_settled, started + port["delay"] - time.monotonic(), probe.INTERVAL)
-        if faults[-1]:
+        fault = faults[-1]
+        if fault:
             heard = sorted(f"{address}:{number}" for address, number in set(network.listeners()) - self._listeners)
-            summary = f"{port['address']}:{port['number']} {faults[-1]}"
-            if heard and faults[-1] == "does not answer":
+            summary = f"{port['address']}:{port['number']} {fault.summary}"
+            if heard and fault.summary == SILENCE:
                 summary += f", and the service listens on {', '.join(heard[:DETAILS])}"
-            raise self._failure(summary, None if heard else self._service["members"][-1])
+            raise self._failure(summary, None if heard else self._service["members"][-1], fault.details)
 
-    def _greeting_fault(self, port: Fields) -> Optional[str]:
-        answer, _, text = probe.greeting(port["address"], port["number"], GREETING_SECONDS).partition("=")
-        faults = {"open": "is open, but sends no greeting", "error": f'greets with "{text.replace("_", " ")}"'}
-        return faults.get(answer)
+    def _port_fault(self, port: Fields) -> Optional[Outcome]:
+        """Its details are what the server has said."""
+        if probe.probe([(port["address"], port["number"], "tcp")]) != ["open"]:
+            return Outcome(Verdict.FAILED, SILENCE)
+        if port.get("greets"):
+            answer, _, text = probe.greeting(port["address"], port["number"], GREETING_SECONDS).partition("=")
+            if answer == "error":
+                return Outcome(Verdict.FAILED, "greets with an error", [text.replace(probe.BLANK, " ")])
+            return Outcome(Verdict.FAILED, "is open, but sends no greeting") if answer == "open" else None
+        answer = probe.http_status(port["address"], port["number"]) if port.get("statuses") else "open"
+        is_served = answer == "open" or int(answer) in port["statuses"]
+        return None if is_served else Outcome(Verdict.FAILED, f"answers with HTTP {answer}")
 
     def _require_use_of_storage(self) -> None:
         """With its package's configuration, a server would start well on an empty local directory."""
@@ -159,11 +166,12 @@ class Trial:
                 os.kill(pid, signal.SIGTERM)
         return wait_until(lambda: not self._processes(), EXIT_SECONDS)
 
-    def _failure(self, summary: str, suspect: Optional[Fields] = None) -> Outcome:
+    def _failure(self, summary: str, suspect: Optional[Fields] = None, said: Sequence[str] = ()) -> Outcome:
         """`suspect` starts again under strace, because a daemon that cannot open its log leaves no message."""
         output = causes.tail(self._output)
         logged = self._logs.complaints()
-        details = causes.in_output(output) + logged + causes.complaints(causes.tail(causes.SYSLOG))
+        printed = causes.complaints(output) if said else causes.in_output(output)
+        details = printed + logged + causes.complaints(causes.tail(causes.SYSLOG))
         has_own_log = any(not line.startswith(AGENT_LOGS) for line in logged)
         needs = [line for line in output + details if causes.NEEDS_NODE.search(line) and not causes.NOISE.search(line)]
         traced = []
@@ -172,7 +180,7 @@ class Trial:
             self._call(suspect, "start", TRACE_SECONDS, causes.TRACER)
             traced = causes.in_trace()
         details = causes.cause_first(causes.distinct(details))[: max(3, DETAILS - len(traced))]
-        details = causes.cause_first(causes.distinct(details + traced))
+        details = list(said) + causes.cause_first(causes.distinct(details + traced))
         text = "\n".join([summary] + details)
         faults = causes.faults_of_node(self._request, text)
         limits = ["it calls systemd or Pacemaker"] if needs else causes.limits_of_test(self._request, text)

@@ -26,9 +26,11 @@ extension Driver {
     /// Keeps the ports under observation between the surveys.
     func watchPorts(after snapshot: ClusterSnapshot) {
         let addresses = movingAddresses
-        guard isDriving, !addresses.isEmpty, !snapshot.survey.asksOnlyOldNodes else { return }
-        let observers = Array(snapshot.observers.prefix(Self.watchers))
-        clients.add(site.watchPorts(addresses.flatMap(\.endpoints), from: observers), of: addresses)
+        guard isDriving, !addresses.isEmpty else { return }
+        // A survey of the old nodes alone is the first to miss a service, and needs the time at which that began.
+        if !snapshot.survey.asksOnlyOldNodes { portObservers = Array(snapshot.observers.prefix(Self.watchers)) }
+        clients.add(site.watchPorts(addresses.flatMap(\.endpoints), from: portObservers), of: addresses)
+        guard !snapshot.survey.asksOnlyOldNodes else { return }
         let failing = snapshot.survey.ports.filter { state in
             if case .status? = state.answer { state.obstacle != nil } else { false }
         }

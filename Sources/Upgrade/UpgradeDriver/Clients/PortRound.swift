@@ -81,7 +81,7 @@ public struct PortRound: Codable, Sendable, Equatable {
             case "silent": .silent
             case "greeting": .greeting
             case let text where text.hasPrefix(errorPrefix):
-                .error(String(text.dropFirst(errorPrefix.count)).replacing("_", with: " "))
+                .error(String(text.dropFirst(errorPrefix.count)).replacing("~", with: " "))
             case let code: UInt16(code).map { .status(Int($0)) }
             }
         return answer.map { Result($0, isLocal: isLocal) }

@@ -62,7 +62,7 @@ extension Check {
     package static let prepared = Check(
         "prepared",
         requires: "the new system has the accounts and the local files of the services",
-        remedy: "Run the node's prepare.sh, or add what is missing by hand",
+        remedy: "Correct the new system",
         risk: "A service starts, but refuses its clients or cannot use their files.",
         phase: .probe
     ) { try $0.lacksOfNewSystems() }

@@ -73,6 +73,7 @@ package final class Driver {
     var hookOutput: HookOutput?
     var availability: Availability
     var clients: ClientHistory
+    var portObservers: [String] = []
     var outageRecord: OutageRecord
     var announcedOutages: Set<String> = []
     /// The services whose interruption was announced as a part of their move.

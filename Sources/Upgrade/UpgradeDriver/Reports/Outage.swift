@@ -105,7 +105,10 @@ extension Driver {
             !hasCause && outage.state != .unknown && outage.since >= startedAt && method.mayBeMoving(outage.resource)
         }
         let begun = current.filter { outage in
-            guard !announcedMoves.contains(outage.resource) else { return !isPlanned(outage) }
+            // The steps of a handover say that in time.
+            guard !announcedMoves.contains(outage.resource), progress.cman.handover == nil || !isPlanned(outage) else {
+                return !isPlanned(outage)
+            }
             let isDue = hasCause || site.now - outage.since >= Self.ordinaryInterruption
             return isDue && !announcedOutages.contains(outage.resource)
         }

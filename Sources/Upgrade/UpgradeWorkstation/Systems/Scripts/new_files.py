@@ -30,9 +30,10 @@ STATE = "/var/lib/cluster-preparation"
 LEDGER = STATE + "/ledger.json"
 LINK = "link "
 DIRECTORY = "directory"
+# Only on a serial console does `functions` print no colours, which Pacemaker cannot take (`upsets_pacemaker`).
 # `pidof -m` omits the other instances of the calling script, which -x would find (pidof(8) of RHEL 6).
 FORMER_TOOLS = r"""# prepare.sh has added these stand-ins for tools that only the old system had.
-CONSOLETYPE=${CONSOLETYPE:-pty}
+CONSOLETYPE=serial
 usleep() { sleep "$1e-6"; }
 first_arguments() { { tr '\0' '\n' < "/proc/$1/cmdline"; } 2> /dev/null | head -n 2; }
 pidof() {
