@@ -33,9 +33,9 @@ import Testing
         #expect(outcome.interruptions.filter { $0.resource == "service:web" }.map(\.to) == ["n\(size)", "n1"])
     }
 
-    /// The two methods share the steps of a handover, so a sample is enough for the longer one.
+    /// The two methods share the steps of a handover, so a sample takes fewer moments of the longer one.
     private func lives(_ method: UpgradePlan.Method) -> StrideTo<Int> {
-        stride(from: 0, to: .max, by: method == .bridge ? 7 : 1)
+        stride(from: 0, to: .max, by: method == .bridge && TestSample.current != .all ? 7 : 1)
     }
 
     /// The driver dies before each entry and each change in turn, and the old nodes then reboot.

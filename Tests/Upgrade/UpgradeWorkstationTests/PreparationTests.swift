@@ -99,7 +99,8 @@ import UpgradeDriver
         let archive = "\(shop.recorder.directory(of: "oak"))/etc.tar"
         #expect(
             try shop.recorder.filesLeftBehind() == [
-                "service:till: not restored, and saved in \(archive): \(Phrase.list(left))"
+                "service:till: not restored, and saved in \(archive): \(Phrase.list(left))",
+                "other programs and jobs: not restored, and saved in \(archive): /etc/cron.d/other and /usr/local/bin/rpm",
             ]
         )
         let members = try ClusterTool.output(of: "tar", ["-tf", archive], timeout: .seconds(120))

@@ -68,22 +68,31 @@ struct SystemRecorder: SystemRecords {
 
     func filesLeftBehind() throws -> [String] {
         let records = try store.records(of: plan.order)
-        return services.flatMap { service in
-            let copies = Dictionary(grouping: service.nodes) { records[$0]?.survey.services[service.name]?.leftBehind }
-            var lists = copies.map { (paths: $0 ?? [], archive: RecordStore.etcArchive, node: $1[0]) }
-            for node in service.nodes.prefix(1) {
-                let queues = NodeNeeds(of: service, on: node, records: records).queues
-                lists.append((queues, RecordStore.filesArchive, "NODE"))
-            }
-            // The owner's list is the longest, because only it has seen the processes.
+        var known: Set<String> = []
+        /// The longest list comes first, which is the owner's: only that node has seen the processes.
+        func sentences(_ subject: String, in archive: String, _ list: (String) -> [String]?) -> [String] {
             var named: Set<String> = []
-            return lists.sorted { ($1.paths.count, $0.node) < ($0.paths.count, $1.node) }.compactMap { list in
-                let paths = list.paths.filter { named.insert($0).inserted }
-                let archive = "\(store.directory(of: list.node))/\(list.archive)"
-                let text = "\(service.name): not restored, and saved in \(archive): \(Phrase.list(paths))"
+            let lists = plan.order.reversed().map { (node: $0, paths: list($0) ?? []) }
+            return lists.sorted { $0.paths.count > $1.paths.count }.compactMap { node, all in
+                let paths = all.filter { named.insert($0).inserted }
+                known.formUnion(paths)
+                let text = "\(subject), and saved in \(store.directory(of: node))/\(archive): \(Phrase.list(paths))"
                 return paths.isEmpty ? nil : text.visible
             }
         }
+        let related = services.flatMap { service in
+            let subject = "\(service.name): not restored"
+            func own(_ node: String) -> SystemSurvey.Service? { records[node]?.survey.services[service.name] }
+            let queues = NodeNeeds(of: service, on: service.nodes.first ?? "", records: records).queues
+            return sentences(subject, in: RecordStore.etcArchive) { own($0)?.leftBehind }
+                + sentences(subject, in: RecordStore.filesArchive) {
+                    own($0)?.trees.map(\.path).filter(queues.contains)
+                }
+        }
+        return related
+            + sentences("other programs and jobs: not restored", in: RecordStore.etcArchive) { [known] node in
+                records[node]?.survey.otherFiles?.filter { !known.contains($0) }
+            }
     }
 
     /// An archive is fetched only if its files have changed.

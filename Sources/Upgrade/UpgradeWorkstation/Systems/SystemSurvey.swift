@@ -101,11 +101,13 @@ struct SystemSurvey: Codable, Sendable {
     var etcVersion = ""
     /// The files without which /etc fits.
     var oversized: [String] = []
+    /// The site's programs and jobs that mention no service, and are not restored. Nil in a record of release a8b5fba.
+    var otherFiles: [String]?
     /// By path, the reason.
     var leftOut: [String: String] = [:]
 
     var trees: Set<Tree> { Set(services.values.flatMap(\.trees)) }
-    var leftBehind: [String] { Set(services.values.flatMap { $0.leftBehind ?? [] }).sorted() }
+    var leftBehind: [String] { Set(services.values.flatMap { $0.leftBehind ?? [] } + (otherFiles ?? [])).sorted() }
     var stockList: String {
         String(decoding: stock.joined(separator: "\n").utf8.prefix(Self.stockLimit), as: UTF8.self)
     }

@@ -4,7 +4,7 @@ import os
 import re
 import stat
 
-from node_text import COMMENT, is_printable, ordered, read
+from node_text import COMMENT, TEXT_LIMIT, is_printable, ordered, read
 from old_accounts import name_of
 from old_files import walk
 from old_needs import Needs  # noqa: F401
@@ -18,6 +18,7 @@ SETTLED = re.compile(
     r"/etc/(g?shadow|passwd|group|sub[ug]id|hosts|fstab|mtab|shells|blkid|lvm|selinux|prelink)\b"
     r"|/etc/cluster/(\.?cluster\.conf|[^/]+/[^/]+:)|.*(~|\.(rpm|dpkg-|ucf-)\w+)$"
 )
+SITES_OWN = re.compile(r"/(usr/local|root|var/spool|etc/(cluster|cron\.\w+|logrotate\.d|sudoers\.d))/")
 LIMITS = "/etc/security/limits"
 LIMIT_FOR_ALL = re.compile(r"(?m)^[ \t]*\*[ \t]")
 # These accounts, and these words for a script, occur in much that concerns no service.
@@ -30,13 +31,27 @@ class Related:
         # type: (Packages, list[str], int) -> None
         self.packages = packages
         self.found = []  # type: list[str]
+        self.large = []  # type: list[str]
         self.texts = {}  # type: dict[str, str]
         for place in PLACES:
             for path, status in walk(place, skipped, limit):
                 if stat.S_ISREG(status.st_mode) and is_printable(path) and not SETTLED.match(path):
-                    text = read(path)
-                    if "\0" not in text and not packages.is_stock(path):
-                        self.texts[path] = COMMENT.sub("", text)
+                    self.add(path, status.st_size)
+
+    def add(self, path, size):
+        # type: (str, int) -> None
+        text = read(path)
+        if size > TEXT_LIMIT:
+            if SITES_OWN.match(path) and not self.packages.owner(path):
+                self.large.append(path)
+        elif ("\0" not in text or SITES_OWN.match(path)) and not self.packages.is_stock(path):
+            self.texts[path] = "\0" not in text and COMMENT.sub("", text) or ""
+
+    def others(self, saved):
+        # type: (dict[str, bool]) -> list[str]
+        """The remaining programs and jobs. A file on the shared storage may name one, as a hook or a setting does."""
+        paths = [path for path in self.texts if SITES_OWN.match(path) and path not in saved and path not in self.found]
+        return ordered(paths)
 
     def files(self, service, needs, saved):
         # type: (dict[str, list[str]], Needs, dict[str, bool]) -> list[str]

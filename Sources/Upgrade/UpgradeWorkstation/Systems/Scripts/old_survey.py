@@ -17,7 +17,7 @@ from old_files import foreign_mounts, loose_mounts, owner, size, version, walk, 
 from old_needs import Needs
 from old_packages import Packages
 from old_processes import Processes
-from old_related import Related
+from old_related import FILE_LIMIT, Related
 from path_kinds import DISTRIBUTION, PASSWORDS, ancestors, is_within, own_tree
 
 SECRETS_PER_FILE = 16
@@ -245,7 +245,11 @@ def main(arguments):
     services = dict([(service["service"][0], survey.describe(service, needs)) for service, needs in examined])
     hosts = [line.split("#")[0].split() for line in read("/etc/hosts").splitlines()]
     etc = walk("/etc", survey.shared + survey.foreign + oversized, int(request[0]["entries"][0]))
-    for path in ordered(survey.related.found):
+    others = survey.related.others(survey.counted)
+    for path in survey.related.large + others[FILE_LIMIT:]:
+        if path not in survey.counted:
+            survey.left_out[path] = "is named by no service, and exceeds the limit"
+    for path in ordered(survey.related.found + others[:FILE_LIMIT]):
         etc += walk(path, [], 1)
     # The new package's script of that name would read other settings.
     scripts = [path for _, needs in examined for path in needs.own_programs if needs.named_by.get(path) == ""]
@@ -259,6 +263,7 @@ def main(arguments):
             "hasBashAsShell": os.path.basename(os.path.realpath("/bin/sh")) == "bash",
             "etcVersion": version(worth_saving(etc)),
             "oversized": oversized,
+            "otherFiles": others[:FILE_LIMIT],
             "leftOut": survey.left_out,
         }
     )
