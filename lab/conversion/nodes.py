@@ -173,6 +173,7 @@ class _Node:
             case "lvm":
                 volume = "/".join(values[key] for key in ("vg_name", "lv_name") if key in values)
                 self._answers["lvs"]["*" + shlex.quote(f"lv_attr {volume}")] = "  -wi-ao" if is_active else "  -wi---"
+                self._answers["lvs"]["*vg_uuid,*" + shlex.quote(f"_tags {volume}")] = f"  {values['vg_name']}-uuid;\n"
         if is_active:
             self._start(resource)
 
