@@ -16,6 +16,8 @@ import Testing
         RemainingWork.fileName: RemainingWork.self,
         ServiceHistory.fileName: ServiceHistory.self,
     ]
+    /// It let the new package's file win over one that the site had changed, which is never right.
+    private static let retiredKey = ".trees[].replaces: boolean"
 
     @Test(arguments: Release.having("plan-files")) func everyKeyIsReadAndWritten(_ release: Release) throws {
         for name in try FileManager.default.contentsOfDirectory(atPath: "\(release.folder)/plan-files") {
@@ -23,7 +25,8 @@ import Testing
             for line in try release.lines(of: "plan-files/\(name)") {
                 let written = try JSONValue(try rewrite(line, as: type))
                 let released = try JSONValue(line)
-                #expect(written.missingKeys(of: released) == [], "\(name)")
+                let missing = written.missingKeys(of: released).filter { !$0.hasSuffix(Self.retiredKey) }
+                #expect(missing == [], "\(name)")
             }
         }
     }
