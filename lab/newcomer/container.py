@@ -9,12 +9,14 @@ from pathlib import Path
 from lab.cluster.cluster import START_TIME
 from lab.cluster.installation import must
 from lab.cluster.waiting import wait_until
-from lab.conversion.recovery.site import CONFINED
+from lab.conversion.recovery import site
 from lab.harness import REPOSITORY, Laboratory, LaboratoryError, Output, System
 
 GUEST = Path(__file__).resolve().parent / "guest"
 IN_CONTROL_GROUP = ("unshare", "--cgroup", "--mount", "sh", REPOSITORY / "lab/migration/in-control-group")
 COMMAND_TIME = 1800
+CONFINED = (*site.CONFINED, "setpriv", "--bounding-set=-sys_module,-sys_rawio,-sys_time,-syslog")
+"""Also for the commands that enter from outside, which start cman and rgmanager."""
 
 
 class Container:
