@@ -50,6 +50,7 @@ import UpgradeModel
         #expect(outcome.outcome == .upgraded && isRestored(cluster) && seen.count == 9, "\(outcome.text)")
         #expect(cluster.events.filter { $0.state == .started }.map(\.text) == listed)
         #expect(outcome.notes.contains("service:db has started on n1, n2 and n3, and answered on its ports."))
+        #expect(outcome.notes.contains { $0.contains("on those nodes. No request was tried") })
         let entries = cluster.journal.count
         #expect(try tester(cluster).apply().outcome == .upgraded && cluster.journal.count == entries)
         #expect(try !tasks(cluster).contains("service:"))

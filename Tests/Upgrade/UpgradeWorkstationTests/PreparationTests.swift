@@ -100,11 +100,37 @@ import UpgradeDriver
         #expect(
             try shop.recorder.filesLeftBehind() == [
                 "service:till: not restored, and saved in \(archive): \(Phrase.list(left))",
-                "other programs and jobs: not restored, and saved in \(archive): /etc/cron.d/other and /usr/local/bin/rpm",
+                "other files of the site: not restored, and saved in \(archive): /etc/cron.d/other and /usr/local/bin/rpm",
             ]
         )
         let members = try ClusterTool.output(of: "tar", ["-tf", archive], timeout: .seconds(120))
         #expect(left.allSatisfy { members.contains(".\($0)\n") && shop.new[$0] == nil })
+    }
+
+    /// As with a repository of Subversion, whose server opens such files only for a request.
+    @Test func whatOnlyTheSharedStorageNamesIsRestored() throws {
+        let shop = try RecordedShop()
+        for old in [shop.oak, shop.elm] {
+            try old.must(
+                """
+                put /srv/shared/repo/conf/server.conf 'password-db = /etc/vcs/users' 'motd = /home/ann/diary'
+                put /srv/shared/repo/hooks/pre-commit '#!/bin/sh' 'exec /opt/vcs/bin/check'
+                put /srv/shared/repo/letter 'see /etc/unused/a'; put /home/ann/diary secret
+                put /etc/vcs/users 'ann = x'; put /opt/vcs/bin/check '#!/bin/sh'; put /opt/vcs/pattern ENG
+                chmod +x /srv/shared/repo/hooks/pre-commit /opt/vcs/bin/check
+                put /etc/unused/a 1; for n in 1 2 3 4; do put /etc/many/$n 1; done
+                """
+            )
+        }
+        try #require(try shop.record() == [:])
+        try prepare(shop)
+        for path in ["/etc/vcs/users", "/opt/vcs/bin/check", "/opt/vcs/pattern"] {
+            #expect(shop.new[path] != nil, "\(path)")
+        }
+        for path in ["/home/ann/diary", "/etc/unused/a", "/opt/unused/file"] { #expect(shop.new[path] == nil) }
+        let named = try shop.recorder.filesLeftBehind().joined(separator: "\n")
+        #expect(named.hasSuffix(": /etc/unused/a, /usr/local/bin/rpm and 4 files in /etc/many"))
+        #expect(try shop.recorder.omissions(of: "oak") == ["/home/ann", "/opt/unused"])
     }
 
     /// That is normal on a RHEL that is not registered yet. rpm could not replace a directory /etc/init.d by its link.
@@ -236,14 +262,14 @@ import UpgradeDriver
         shop.recorder.limits = .init(bytes: 100_000, entries: 100)
         try shop.oak.must("truncate -s 1M /opt/till/big /etc/big; cd /var/lib/till; touch $(seq 200)")
         try #require(try shop.record(["oak"]) == [:])
-        #expect(try shop.recorder.omissions(of: "oak") == ["/etc/big", "/opt/till", "/var/lib/till"])
+        #expect(try shop.recorder.omissions(of: "oak") == ["/etc/big", "/opt/till", "/opt/unused", "/var/lib/till"])
         let faults = ["put /usr/local/bin/tar '#!/bin/sh' 'cat; exit 1'", "rm /usr/local/bin/tar /etc/cluster/*"]
         for fault in faults {
             try shop.oak.must("echo lost >> \(Self.passwords); \(fault)")
             #expect(try shop.record(["oak"])["oak"] != nil)
         }
         let output = try shop.prepare().output
-        #expect(output.contains("left out /etc/big, /opt/till and") && output.contains("elm has no record"))
+        #expect(output.contains("left out /etc/big, /opt/till,") && output.contains("elm has no record"))
         #expect(shop.new["/opt/till/bin/tilld"] != nil && shop.new[Self.passwords]?.contains("lost") == false)
     }
 
@@ -251,7 +277,7 @@ import UpgradeDriver
         let shop = try RecordedShop()
         try shop.oak.must("sed -i '1i mount -t tmpfs /dev/san /var/lib/till' /boot.sh")
         try #require(try shop.record(["oak"]) == [:])
-        #expect(try shop.recorder.omissions(of: "oak") == ["/var/lib/till"])
+        #expect(try shop.recorder.omissions(of: "oak") == ["/opt/unused", "/var/lib/till"])
         try shop.new.receive(shop.recorder.directory(of: "oak"))
         #expect(try !shop.new.must("tar -tf /tmp/copy/files.tar").contains("passwords"))
     }

@@ -1,4 +1,4 @@
-/// The versions that each distribution ships. docs/reference/distributions.md has the same table with its sources.
+/// The versions that each distribution ships. docs/reference/distributions.md has the same table.
 extension SystemRelease {
     /// Ascending within each family. A row holds from its version until the next row.
     static let table: [SystemRelease] = [

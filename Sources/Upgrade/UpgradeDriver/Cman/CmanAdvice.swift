@@ -94,13 +94,13 @@ extension CmanMethod: MethodAdvice {
 
     // MARK: The end of a run
 
+    static let noRequest = "No request was tried, because there is no hook serving."
+
     func addNotes(to outcome: inout DriverOutcome) {
         if !outcome.interruptions.isEmpty { outcome.notes.append("\(Interruption.caveat).") }
         if !driver.untried.isEmpty {
-            outcome.notes.append(
-                "Not checked: whether clients can use \(Phrase.list(driver.untried)). "
-                    + "No request was tried, because there is no hook serving."
-            )
+            let names = Phrase.list(driver.untried)
+            outcome.notes.append("Not checked: whether clients can use \(names). \(Self.noRequest)")
         }
         if outcome.outcome == .upgraded { outcome.notes += failoverResults + unprovenPlacements }
     }

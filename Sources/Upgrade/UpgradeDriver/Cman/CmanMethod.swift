@@ -93,19 +93,20 @@ final class CmanMethod: MethodProcedure {
         }
     }
 
+    var sendsRequests: Bool { site.hooks.contains(.serving) && !options.accepted.contains(.serving) }
+
     /// Says exactly what has been checked. An open port is no served client.
     private func reportHandover(_ index: Int) {
         let owners = driver.lastOpening?.snapshot.cman?.owners ?? [:]
-        let hasHook = site.hooks.contains(.serving) && !options.accepted.contains(.serving)
         for service in state.services(of: [index]) {
             guard let owner = owners[service.name] else { continue }
             let ports = driver.checkedAddresses.filter { $0.service == service.name }.flatMap(\.ports)
             let evidence = ports.isEmpty ? ["its monitors pass"] : ports.map(\.evidence)
-            let request = hasHook ? "The hook serving has succeeded" : "No request was tried"
+            let request = sendsRequests ? "The hook serving has succeeded" : "No request was tried"
             let text = "runs \(service.name): \(Phrase.shortList(evidence)). \(request)"
             site.report(DriverEvent(event: .notice, time: site.now, node: owner, text: text))
             driver.testStarts.forget(service.name, on: owner)
-            if !hasHook { driver.untried.append(service.name) }
+            if !sendsRequests { driver.untried.append(service.name) }
         }
     }
 

@@ -27,7 +27,8 @@ extension CmanPlanner {
                     planner.fail("systems", summary, remedy: "fix that, or \(remedy) and \(waiving)")
                 }
             } else if let paths = try records.omissions(of: node), !paths.isEmpty {
-                warn("the record of \(node) leaves out \(Phrase.shortList(paths))", remedy: "copy that yourself")
+                let remedy = "read its left-out.txt, and copy what you need yourself"
+                warn("the record of \(node) leaves out \(Phrase.shortList(paths))", remedy: remedy)
             }
         }
         planner.findings += try records.filesLeftBehind().map {

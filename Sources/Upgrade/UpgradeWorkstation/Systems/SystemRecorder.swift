@@ -69,6 +69,11 @@ struct SystemRecorder: SystemRecords {
     func filesLeftBehind() throws -> [String] {
         let records = try store.records(of: plan.order)
         var known: Set<String> = []
+        // An idle node cannot know all that the owner's record restores.
+        let trees = Set(records.values.flatMap { $0.survey.trees.map(\.path) })
+        func unsaved(_ paths: [String]?) -> [String]? {
+            paths?.filter { path in !trees.contains { path == $0 || path.hasPrefix("\($0)/") } }
+        }
         /// The longest list comes first, which is the owner's: only that node has seen the processes.
         func sentences(_ subject: String, in archive: String, _ list: (String) -> [String]?) -> [String] {
             var named: Set<String> = []
@@ -84,15 +89,24 @@ struct SystemRecorder: SystemRecords {
             let subject = "\(service.name): not restored"
             func own(_ node: String) -> SystemSurvey.Service? { records[node]?.survey.services[service.name] }
             let queues = NodeNeeds(of: service, on: service.nodes.first ?? "", records: records).queues
-            return sentences(subject, in: RecordStore.etcArchive) { own($0)?.leftBehind }
+            return sentences(subject, in: RecordStore.etcArchive) { unsaved(own($0)?.leftBehind) }
                 + sentences(subject, in: RecordStore.filesArchive) {
                     own($0)?.trees.map(\.path).filter(queues.contains)
                 }
         }
         return related
-            + sentences("other programs and jobs: not restored", in: RecordStore.etcArchive) { [known] node in
-                records[node]?.survey.otherFiles?.filter { !known.contains($0) }
+            + sentences("other files of the site: not restored", in: RecordStore.etcArchive) { [known] node in
+                unsaved(records[node]?.survey.otherFiles).map { Self.abridged($0.filter { !known.contains($0) }) }
             }
+    }
+
+    /// Names a directory of /etc in place of its many files.
+    private static func abridged(_ paths: [String]) -> [String] {
+        let mostFiles = 3
+        let directories = Dictionary(grouping: paths) { path in
+            path.hasPrefix("/etc/") ? "/" + path.split(separator: "/").prefix(2).joined(separator: "/") : path
+        }
+        return directories.flatMap { $1.count > mostFiles ? ["\($1.count) files in \($0)"] : $1 }.sorted()
     }
 
     /// An archive is fetched only if its files have changed.

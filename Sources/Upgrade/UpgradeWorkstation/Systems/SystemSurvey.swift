@@ -101,7 +101,7 @@ struct SystemSurvey: Codable, Sendable {
     var etcVersion = ""
     /// The files without which /etc fits.
     var oversized: [String] = []
-    /// The site's programs and jobs that mention no service, and are not restored. Nil in a record of release a8b5fba.
+    /// The site's files that mention no service, and are not restored. Nil in a record of release a8b5fba.
     var otherFiles: [String]?
     /// By path, the reason.
     var leftOut: [String: String] = [:]

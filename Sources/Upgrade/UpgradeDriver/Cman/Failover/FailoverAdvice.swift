@@ -16,7 +16,7 @@ extension CmanMethod {
     var offerOfFailoverTest: [String] {
         let routes = options.testsFailover ? [] : expectedRoutes
         guard routes.contains(where: { !$0.targets.isEmpty }) else { return [] }
-        return cost(of: routes) + ["To prove that each service works on each node, run \(Self.failoverCommand)."]
+        return cost(of: routes) + ["To start each service on each of its nodes, run \(Self.failoverCommand)."]
     }
 
     /// What the test has shown, and what it has not.
@@ -31,7 +31,9 @@ extension CmanMethod {
                 : "\(lead), and passed its monitors. No port was checked, so clients may still fail to reach it."
         }
         guard !results.isEmpty else { return failoverOmissions }
-        return results + failoverOmissions + ["Not checked: a failover after the loss of a node, which needs fencing."]
+        let requests = "Not checked: whether clients can use the services on those nodes. \(Self.noRequest)"
+        return results + (sendsRequests ? [] : [requests]) + failoverOmissions
+            + ["Not checked: a failover after the loss of a node, which needs fencing."]
     }
 
     /// A sentence for each service that is not known to work on all of its nodes.

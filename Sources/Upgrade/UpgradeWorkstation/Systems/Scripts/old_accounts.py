@@ -1,26 +1,24 @@
 """The accounts of an old node that a service uses."""
 
 import grp
+import os  # noqa: F401
 import pwd
 import re
 import stat
 
 from node_text import PASSWORD_FILE_LIMIT, ordered, read, tokens
-from old_files import walk
 from path_kinds import is_within
 
 # UID_MIN of RHEL 4 to 6, and the ids from which nfsnobody and its like begin.
 SITE_IDS = (500, 65534)
-# How many entries of a shared file system are asked for their owners.
-SAMPLE = 20000
 NAMES_AN_ACCOUNT = re.compile(r"(?i)user|group|owner|chown|chuid|\bsu\b|\bsudo\b")
 
 
-def owners_of(mount):
-    # type: (str) -> list[str]
+def owners_of(entries):
+    # type: (list[tuple[str, os.stat_result]]) -> list[str]
     """Facts of the form `KIND ID PATH`. With the kind `access`, the group may do more than others."""
     examples = {}  # type: dict[str, str]
-    for path, status in walk(mount, [], SAMPLE):
+    for path, status in entries:
         examples.setdefault("owner %d" % status.st_uid, path)
         examples.setdefault("group %d" % status.st_gid, path)
         if (status.st_mode >> 3) & ~status.st_mode & stat.S_IRWXO:

@@ -14,6 +14,8 @@ from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, INIT_FUNCTIONS, RUNTIME
 SCAN_LIMIT = 1000
 PATH_LIMIT = 20000
 LINK_LIMIT = 20
+# In bytes. A larger file on the shared storage is taken for data.
+SETTINGS_LIMIT = 1 << 16
 PROGRAM_DIRECTORIES = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"]
 PATHS = re.compile(r"""(?:^|[\s=:,;'"`(<>|!@]|:-|\s-\w)(/[^/\s:,;'"`()<>|&{}\\][^\s:,;'"`()<>|&{}\\]*)""")
 PATHS_WITH_BLANKS = re.compile(r"""(?m)(?:["']|= *)(/[^"'\n]{1,255})(?:["']|$)""")
@@ -202,6 +204,32 @@ class Needs:
                 self.name(value, kind != "read" or not value.startswith("/etc/"))
                 if kind == "state":
                     self.state.append(value)
+
+    def named_on_storage(self, entries):
+        # type: (list[tuple[str, os.stat_result]]) -> list[str]
+        """The site's local files that settings and hooks on the shared storage name, which a server opens only briefly.
+
+        Users may have written those, so they bring neither a package, nor a directory, nor anybody's own files.
+        """
+        sources = [
+            path
+            for path, status in entries
+            if stat.S_ISREG(status.st_mode)
+            and status.st_size <= SETTINGS_LIMIT
+            and (SETTINGS.match(path) or status.st_mode & stat.S_IXUSR)
+        ]
+        found = []
+        for source in sources[:SCAN_LIMIT]:
+            if SETTINGS.match(source) or read(source, 2) == "#!":
+                found += PATHS.findall(expanded(source, {}))
+        paths = [os.path.normpath(path) for path in ordered(found)[:PATH_LIMIT] if is_printable(path)]
+        return [
+            path
+            for path in ordered(paths)
+            if not (is_within(path, self.shared + self.foreign + ["/home", "/root"]) or SYSTEM.match(path))
+            and os.path.isfile(path)
+            and not (self.is_packaged(path) or self.packages.is_stock(path))
+        ]
 
     def output(self, path):
         # type: (str) -> None

@@ -4,15 +4,16 @@ import os
 import re
 import stat
 
-from node_text import COMMENT, TEXT_LIMIT, is_printable, ordered, read
+from node_text import COMMENT, TEXT_LIMIT, is_printable, names_in, ordered, read
 from old_accounts import name_of
 from old_files import walk
 from old_needs import Needs  # noqa: F401
 from old_packages import Packages  # noqa: F401
-from path_kinds import COMMON, DISTRIBUTION, INIT_FUNCTIONS
+from path_kinds import COMMON, DISTRIBUTION, INIT_FUNCTIONS, SYSTEM, is_within, own_tree
 
 CRONTABS = "/var/spool/cron"
 PLACES = ["/etc", CRONTABS, "/usr/local/bin", "/usr/local/sbin", "/usr/local/etc", "/root/bin"]
+APPLICATIONS = ["/home", "/opt", "/srv", "/usr/local", "/var"]
 # prepare.sh or the conversion has a step for these, or a tool has generated them.
 SETTLED = re.compile(
     r"/etc/(g?shadow|passwd|group|sub[ug]id|hosts|fstab|mtab|shells|blkid|lvm|selinux|prelink)\b"
@@ -30,6 +31,7 @@ class Related:
     def __init__(self, packages, skipped, limit):
         # type: (Packages, list[str], int) -> None
         self.packages = packages
+        self.skipped = skipped
         self.found = []  # type: list[str]
         self.large = []  # type: list[str]
         self.texts = {}  # type: dict[str, str]
@@ -49,9 +51,24 @@ class Related:
 
     def others(self, saved):
         # type: (dict[str, bool]) -> list[str]
-        """The remaining programs and jobs. A file on the shared storage may name one, as a hook or a setting does."""
-        paths = [path for path in self.texts if SITES_OWN.match(path) and path not in saved and path not in self.found]
-        return ordered(paths)
+        """The remaining settings, programs and jobs. A service may use one in a way that the survey cannot see."""
+        paths = [path for path in self.texts if self.listed_name(path) not in saved and path not in self.found]
+        # Without a package database, every file of /etc would count as the site's.
+        has_packages = bool(self.packages.versions)
+        return ordered([path for path in paths if SITES_OWN.match(path) or (has_packages and not SYSTEM.match(path))])
+
+    def applications(self, saved):
+        # type: (dict[str, bool]) -> list[str]
+        """The site's own directories that no service has led to. They may be too large for a copy."""
+        paths = [top + "/" + name for top in APPLICATIONS if top not in self.skipped for name in names_in(top)]
+        return [
+            path
+            for path in paths
+            if not (path in saved or COMMON.match(path) or os.path.islink(path) or self.packages.owner(path))
+            and not [mount for mount in self.skipped if is_within(mount, [path])]
+            and is_printable(path)
+            and names_in(path)
+        ]
 
     def files(self, service, needs, saved):
         # type: (dict[str, list[str]], Needs, dict[str, bool]) -> list[str]
@@ -62,7 +79,8 @@ class Related:
         texts = dict([(path, text) for path, text in self.texts.items() if self.listed_name(path) not in saved])
         found = self.mentioning(texts, names + paths + service.get("address", []))
         for path, text in texts.items():
-            is_namesake = [word for word in re.split(r"[._-]", os.path.basename(path)) if word in names]
+            parent = os.path.dirname(SYSTEM.match(path) and path or own_tree(path))
+            is_namesake = [word for word in re.split(r"[/._-]", path[len(parent) :]) if word in names]
             is_for_all = path.startswith(LIMITS) and service.get("process") and LIMIT_FOR_ALL.search(text)
             if is_namesake or os.path.basename(path) in names or is_for_all:
                 found.append(path)

@@ -22,6 +22,8 @@ from path_kinds import DISTRIBUTION, PASSWORDS, ancestors, is_within, own_tree
 
 SECRETS_PER_FILE = 16
 FACT_LIMIT = 2000
+# How many entries of a shared file system are looked at.
+SAMPLE = 20000
 
 
 def describe_place(path):
@@ -92,11 +94,13 @@ class Survey:
         needs.follow()
         if "running" in service:
             facts = self.processes.facts(service, needs.own_programs, needs.pids, self.shared + self.foreign)
+            owners = []
+            for entries in [walk(mount, [], SAMPLE) for mount in mounts if names_in(mount)]:
+                owners += owners_of(entries)
+                if facts:
+                    facts += ["read " + path for path in needs.named_on_storage(entries)]
             needs.is_cut_short = needs.is_cut_short or len(facts) > FACT_LIMIT
             service["process"] = facts or service.get("process", [])
-            owners = []
-            for mount in [mount for mount in mounts if names_in(mount)]:
-                owners += owners_of(mount)
             service["owner"] = owners or service.get("owner", [])
         needs.observe(service.get("process", []) + ["state " + path for path in service.get("state", [])])
         needs.follow()
@@ -249,6 +253,8 @@ def main(arguments):
     for path in survey.related.large + others[FILE_LIMIT:]:
         if path not in survey.counted:
             survey.left_out[path] = "is named by no service, and exceeds the limit"
+    for path in survey.related.applications(survey.counted):
+        survey.left_out.setdefault(path, "is named by no service")
     for path in ordered(survey.related.found + others[:FILE_LIMIT]):
         etc += walk(path, [], 1)
     # The new package's script of that name would read other settings.
