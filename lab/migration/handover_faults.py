@@ -63,6 +63,10 @@ def fail_action(administrator: Administrator, is_start: bool) -> Line:
         for name, _, _ in SERVICES:
             on_side(f"clusvcadm -d {name}; clusvcadm -e {name}")
     site.journal.record("repaired")
+    if not is_start:
+        # The failed stop has begun a return to rgmanager, which ends first.
+        expect(administrator.drive("apply"), outcome="failed", summary="An earlier handover was being undone.")
+        administrator.checkpoint(upgraded=False, crossings=0)
     return administrator.drive("apply")
 
 
