@@ -58,7 +58,7 @@ RESETS = (
     "echo > /dev/lab/watchdog",
 )
 EXCESSES = {
-    "cat /dev/zero > /var/big": "^failed.*No space left",
+    "cat /dev/zero > /var/big": "^hindered.*No space left",
     "tail /dev/zero": "^(failed|unknown)",
     "sleep 1000": "^failed.*has not ended within",
     "setsid sleep 1000 &": "^failed.*outlive its stop: sleep",
