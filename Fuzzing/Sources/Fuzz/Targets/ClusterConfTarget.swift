@@ -33,7 +33,10 @@ struct ClusterConfTarget: FuzzTarget {
     private func edit(_ bytes: [UInt8]) {
         guard var document = try? ClusterConfDocument(bytes: bytes, file: "cluster.conf") else { return }
         precondition(document.bytes == bytes, "a file changes without an edit")
-        _ = HandoverSchedule(document.services, order: document.nodeNames, isBridged: true).costs
+        // `check` and `plan` refuse a file without a node before they make a schedule.
+        if !document.nodeNames.isEmpty {
+            _ = HandoverSchedule(document.services, order: document.nodeNames, isBridged: true).costs
+        }
         _ = document.isFormerRendering(of: document)
         document.version = 2
         document.removeServices(Set(document.serviceNames.prefix(1)))
