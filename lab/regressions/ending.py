@@ -73,7 +73,7 @@ def _strangers_with_an_old_key(stage: Stage) -> None:
 
 
 def _earlier_release(stage: Stage) -> None:
-    stage.expect_status(3, 0, notes="node2")
+    stage.expect_status(3, 0, progress="mixed")
     stage.play_steadily("kill 3 relay; kill 2 relay")
     stage.play("upgrade 1; upgrade 2")
     stage.expect_bypass()
