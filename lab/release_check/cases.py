@@ -135,11 +135,10 @@ def _fresh_seeds() -> Iterator[Case]:
     episodes = _lab("bridged", PACKAGED, _seeds(6), "--episode faulty --keep")
     judge = _lab("bridged.captures", '"$OUTPUT"/faulty-*/')
     yield Case("seeds/crossing", f"{episodes} && {judge}", BRIDGE | CAPTURES, 6 * RING_CORES, 30)
-    outages = _lab("outages", _seeds(20), OUTPUT)
+    outages = _lab("outages", _seeds(20), "--lanes 5", OUTPUT)
     for name, judge in (("causes", "outages.judge"), ("excerpts", 'outages.judge.cuts --program "$RINGBRIDGE"')):
-        yield Case(
-            f"outages/{name}", f'{outages} && {_lab(judge)} "$OUTPUT"', CAPTURES, 1.5, 45, printed=OUTAGE_FIGURES
-        )
+        command = f'{outages} && {_lab(judge)} "$OUTPUT"'
+        yield Case(f"outages/{name}", command, CAPTURES, 1.5, 45, COROSYNC2, printed=OUTAGE_FIGURES)
 
 
 def _conversion() -> Iterator[Case]:
