@@ -79,7 +79,7 @@ package final class BridgedCluster {
     /// When each client on a ring without cman learned that it is in its group.
     var groupJoins: [ProcessID: Instant] = [:]
     /// If set, these get the members' events, and the histories get none.
-    weak var programs: PortPrograms?
+    weak var programs: (any NodePrograms)?
     /// Messages that must arrive even if the sender was told of a failure.
     private(set) var owedToAll: Set<MessageLabel> = []
     private(set) var legacyHosts: [EngineHost<LegacyPart>] = []

@@ -2,8 +2,10 @@ import BridgeStandby
 import EngineKit
 import VirtualNetworking
 
+@testable import Simulation
+
 /// What happens to a pair of bridges, besides the faults of whole machines.
-package enum StandbyCommand: Sendable, Hashable, CustomStringConvertible {
+enum StandbyCommand: Sendable, Hashable, CustomStringConvertible {
     case handOver
     case kill(Seat, for: Interval)
     case pause(Seat, for: Interval)
@@ -13,7 +15,7 @@ package enum StandbyCommand: Sendable, Hashable, CustomStringConvertible {
     /// For good, unless it has a length.
     case suffer(HostFault, machine: Int, for: Interval?)
 
-    package var description: String {
+    var description: String {
         switch self {
         case .handOver: "the active bridge hands over"
         case .kill(let seat, let time): "the \(seat) bridge is killed, and starts after \(time)"
@@ -27,16 +29,16 @@ package enum StandbyCommand: Sendable, Hashable, CustomStringConvertible {
 }
 
 /// Bridged clusters with a standby (docs/internals/standby-design.md#simulation).
-package struct StandbyScenario: Scenario {
-    package let name = "bridge-standby"
+struct StandbyScenario: Scenario {
+    let name = "bridge-standby"
     /// False makes the standby go on without waiting for its fence, to show that the checks notice.
-    package var waitsForFence = true
+    var waitsForFence = true
 
     private static let formation = Interval.seconds(60)
     private static let span = Interval.seconds(60)
     private static let longestFault = Interval.seconds(90)
 
-    package init() {}
+    init() {}
 
     private func shape(seed: UInt64) -> PairedCluster.Shape {
         var random = RandomSource(seed: ~seed)
@@ -44,7 +46,7 @@ package struct StandbyScenario: Scenario {
         return PairedCluster.Shape(legacy: legacy, totem: totem, separateHosts: random.choice([0, 0, 1, 2]))
     }
 
-    package func script(seed: UInt64) -> Script<StandbyCommand> {
+    func script(seed: UInt64) -> Script<StandbyCommand> {
         var random = RandomSource(seed: seed)
         var script = Script<StandbyCommand>()
         let shape = shape(seed: seed)
@@ -78,7 +80,7 @@ package struct StandbyScenario: Scenario {
         return script.sorted()
     }
 
-    package func run(seed: UInt64, script: Script<StandbyCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
+    func run(seed: UInt64, script: Script<StandbyCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
         let cluster = PairedCluster(shape(seed: seed), waitsForFence: waitsForFence, seed: seed)
         cluster.network.tap = tap
         let violations = cluster.play(

@@ -4,6 +4,8 @@ import EngineKit
 import VirtualNetworking
 import WireFormat
 
+@testable import Simulation
+
 /// Plays a `PortScript.Jump` on a kernel.
 ///
 /// cman itself loses a reliable message that has the number of the receiver's previous one, and expels that receiver

@@ -8,6 +8,8 @@ import TotemNode
 import VirtualNetworking
 import WireFormat
 
+@testable import Simulation
+
 /// One bridge of a pair. It gives the product's `BridgeMachine`, which a `BridgeHost` runs, what the process gives it:
 /// heartbeats, pings, the answers of its host's corosync, fence devices and a disk.
 final class PairedBridge: SimulatedHost, BridgeStorage {

@@ -4,6 +4,8 @@ import EngineKit
 import Sides
 import VirtualNetworking
 
+@testable import Simulation
+
 /// Checks that `HostFault`s cost only the machines that they hit. It reads the members' own views.
 ///
 /// Each node runs a service if its side has the services, which is the ring once half of the nodes are upgraded.

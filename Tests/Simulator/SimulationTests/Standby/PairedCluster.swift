@@ -8,6 +8,8 @@ import TotemWire
 import VirtualNetworking
 import WireFormat
 
+@testable import Simulation
+
 /// The native members of a `BridgedCluster`, with two bridges and their fence devices in place of its one bridge.
 final class PairedCluster {
     /// The machines are the legacy nodes, the upgraded ones, and the separate hosts. The last two run the bridges.

@@ -1,5 +1,5 @@
 /// A fault of one machine, which leaves all others healthy.
-package enum HostFault: Sendable {
+enum HostFault: Sendable {
     case power
     /// Its fence device loses power too.
     case powerAndDevice
@@ -29,7 +29,7 @@ package enum HostFault: Sendable {
     /// Those that a seed draws for an upgraded node.
     static let drawn = general + [.ringPort, .corosyncCrash, .firstLink, .path]
     /// Those that pure Pacemaker does not notice, so that they must cost nothing.
-    package static let harmless: [HostFault] = [
+    static let harmless: [HostFault] = [
         .cmanPort, .cmanPortOut, .cmanPortBoth, .legacyPath, .pairPort, .pairPortOut,
     ]
 

@@ -5,9 +5,11 @@ import EngineKit
 import TotemWire
 import VirtualNetworking
 
+@testable import Simulation
+
 /// Runs one `PortScript` on kernel cman and on a bridged cluster, and compares what the programs observe
 /// (docs/internals/simulation.md#programs-on-cmans-ports).
-package final class PortComparison {
+final class PortComparison {
     private static let forming = Interval.seconds(120)
     private static let settlingSeconds = 12
     private static let callLimit = Interval.seconds(20)
@@ -22,11 +24,11 @@ package final class PortComparison {
     /// their own messages, with or without a bridge (docs/protocol/cman-membership.md#b7).
     private static let legacyLink = LinkProfile(jitter: .zero)
 
-    package private(set) var differences: [String] = []
-    package private(set) var observations = 0
-    package private(set) var restarts = 0
-    package var swaps: Int { Int(active?.proxies.machine?.standby?.tenure.term ?? 0) }
-    package var steps: String { script.steps.map { "\($0)" }.joined(separator: "\n") }
+    private(set) var differences: [String] = []
+    private(set) var observations = 0
+    private(set) var restarts = 0
+    var swaps: Int { Int(active?.proxies.machine?.standby?.tenure.term ?? 0) }
+    var steps: String { script.steps.map { "\($0)" }.joined(separator: "\n") }
 
     private let script: PortScript
     private let pair: PairedCluster
@@ -36,7 +38,7 @@ package final class PortComparison {
     private var active: PairedBridge? { pair.bridges.first(where: \.proxies.isActive) }
 
     /// Unless it `drains`, a restart is a crash.
-    package init(seed: UInt64, drains: Bool = true) {
+    init(seed: UInt64, drains: Bool = true) {
         var random = RandomSource(seed: seed)
         let shape = PairedCluster.Shape(legacy: 1 + random.below(3), totem: 2 + random.below(2), separateHosts: 0)
         self.drains = drains

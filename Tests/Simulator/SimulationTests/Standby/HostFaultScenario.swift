@@ -2,17 +2,19 @@ import BridgeStandby
 import EngineKit
 import VirtualNetworking
 
+@testable import Simulation
+
 /// Faults of single machines in a bridged cluster with the timeouts that `convert` writes
 /// (docs/internals/standby-design.md#simulation).
-package struct HostFaultScenario: Scenario {
-    package var name: String { faults == 1...1 ? "bridge-single-fault" : "bridge-overlapping-faults" }
-    package var freezes = true
+struct HostFaultScenario: Scenario {
+    var name: String { faults == 1...1 ? "bridge-single-fault" : "bridge-overlapping-faults" }
+    var freezes = true
     /// False hides from the standby what the legacy members count, to show that the checks notice.
-    package var isSound = true
-    package var separateHosts = 0
+    var isSound = true
+    var separateHosts = 0
     /// False for udpu.
-    package var hasKnet = true
-    package var canStandbyFence = true
+    var hasKnet = true
+    var canStandbyFence = true
     private let faults: ClosedRange<Int>
 
     private static let formation = Interval.seconds(90)
@@ -20,13 +22,13 @@ package struct HostFaultScenario: Scenario {
     private static let aftermath = Interval.seconds(90)
     private static let token = Interval.seconds(10)
 
-    package init(faults: ClosedRange<Int>) { self.faults = faults }
+    init(faults: ClosedRange<Int>) { self.faults = faults }
 
     /// The machine of the bridge in `seat`.
-    package func machine(of seat: Seat, seed: UInt64) -> Int { shape(seed: seed).machine(of: seat) }
+    func machine(of seat: Seat, seed: UInt64) -> Int { shape(seed: seed).machine(of: seat) }
 
     /// Whether the second seat's machine runs a bridge.
-    package func hasStandby(seed: UInt64) -> Bool { machine(of: .second, seed: seed) >= shape(seed: seed).legacy }
+    func hasStandby(seed: UInt64) -> Bool { machine(of: .second, seed: seed) >= shape(seed: seed).legacy }
 
     private func shape(seed: UInt64) -> PairedCluster.Shape {
         var random = RandomSource(seed: ~seed)
@@ -34,7 +36,7 @@ package struct HostFaultScenario: Scenario {
         return PairedCluster.Shape(legacy: legacy, totem: totem, separateHosts: separateHosts)
     }
 
-    package func script(seed: UInt64) -> Script<StandbyCommand> {
+    func script(seed: UInt64) -> Script<StandbyCommand> {
         var random = RandomSource(seed: seed)
         var script = Script<StandbyCommand>()
         let shape = shape(seed: seed)
@@ -51,7 +53,7 @@ package struct HostFaultScenario: Scenario {
         return script.sorted()
     }
 
-    package func run(seed: UInt64, script: Script<StandbyCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
+    func run(seed: UInt64, script: Script<StandbyCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
         let cluster = PairedCluster(shape(seed: seed), token: Self.token, seed: seed)
         cluster.isSound = isSound
         cluster.hasKnet = hasKnet

@@ -2,6 +2,8 @@ import CmanNode
 import EngineKit
 import VirtualNetworking
 
+@testable import Simulation
+
 /// Looks for two native members that both have quorum, while neither counts the other. It reads only their own views.
 struct QuoratePartitions {
     private(set) var violation: Violation?

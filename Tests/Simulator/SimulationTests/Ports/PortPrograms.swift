@@ -6,9 +6,11 @@ import TotemNode
 import VirtualNetworking
 import WireFormat
 
+@testable import Simulation
+
 /// The programs of a `PortScript`, and what they observe. On the ring, they follow docs/upgrade/cman-programs.md and
 /// use none of the bridge's code.
-final class PortPrograms {
+final class PortPrograms: NodePrograms {
     private struct Question {
         var node: Int
         var port: UInt8

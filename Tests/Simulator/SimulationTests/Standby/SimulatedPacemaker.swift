@@ -1,6 +1,8 @@
 import EngineKit
 import VirtualNetworking
 
+@testable import Simulation
+
 /// The fencing of Pacemaker on the upgraded nodes. A quorate partition fences each node that it has lost, unless its
 /// history has a fence of that node since. Requests for the same node within one partition share one fence.
 final class SimulatedPacemaker {

@@ -1,6 +1,8 @@
 import EngineKit
 import VirtualNetworking
 
+@testable import Simulation
+
 /// What the programs on cman's ports do in one run. Nodes are numbered from 0.
 ///
 /// Under cman, the outcome depends on no timing: between two `settle`s, a port is bound only before the messages for
