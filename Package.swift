@@ -20,13 +20,25 @@ let package = Package(
             targets: ["WireFormat", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection"]
         ),
     ],
-    dependencies: [
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-        .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-    ],
     targets: [.plugin(name: "EmbedFiles", capability: .buildTool())]
 )
+
+// `make package` builds with exactly these versions, so that a commit determines its package. Every other build, and so
+// every user of the libraries, accepts later ones too.
+let directVersions: KeyValuePairs<String, Version> = [
+    "swift-argument-parser": "1.8.2", "swift-log": "1.16.2", "swift-nio": "2.101.2",
+]
+/// The packages that swift-nio depends on.
+let indirectVersions: KeyValuePairs<String, Version> = [
+    "swift-atomics": "1.3.0", "swift-collections": "1.6.0", "swift-system": "1.8.1",
+]
+if variable("RINGBRIDGE_EXACT_VERSIONS") != nil {
+    package.dependencies =
+        directVersions.map { .package(url: "https://github.com/apple/\($0.key)", exact: $0.value) }
+        + indirectVersions.map { .package(url: "https://github.com/apple/\($0.key).git", exact: $0.value) }
+} else {
+    package.dependencies = directVersions.map { .package(url: "https://github.com/apple/\($0.key)", from: $0.value) }
+}
 
 // Modules for `scripts/fuzz` and `make bench`. They are hidden from other users, because a product's API must stay
 // stable.
@@ -327,9 +339,11 @@ Part.simulator.module(
 Part.simulator.tests(
     "Simulation",
     [
-        "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging", "Captures", "CmanNode", "CmanWire",
-        "EngineKit", "Sides", "Simulation", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
-    ]
+        "BridgeDecisions", "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging", "Captures",
+        "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Sides", "Simulation", "TestSupport", "TotemNode",
+        "TotemWire", "VirtualNetworking", "WireFormat",
+    ],
+    heat: .hot
 )
 
 // MARK: Decoder
