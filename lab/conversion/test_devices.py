@@ -72,6 +72,21 @@ class DeviceTests(unittest.TestCase):
         self.assertEqual(after, unmounted)
         self.assertNotEqual(unmounted, mounted)
 
+    def test_the_log_of_xfs_shows_an_unmount_that_leaves_the_superblock_alone(self) -> None:
+        """This kernel has no XFS of version 4, so the test puts the earlier superblock back."""
+        setup = SETUP.replace('8M disk; mkfs.ext4 -q -U "$1"', "320M disk; mkfs.xfs -q -m uuid=$1")
+        situation = """content() { python3 "$0" list $device identity | grep ^content; }
+        for round in $(seq 20); do
+            for file in $(seq $round); do echo $round > m/$file; sync -f m; done
+            dd if=$device of=before bs=128k count=1 iflag=direct status=none; content; umount m
+            dd if=$device of=after bs=128k count=1 iflag=direct status=none
+            dd if=before of=$device oflag=direct bs=128k status=none; content
+            dd if=after of=$device oflag=direct bs=128k status=none; mount $device m
+        done; exit"""
+        status, output = self.probe(situation, setup)
+        self.assertEqual(status, 0, output)
+        self.assertEqual(len(set(output.splitlines())), 40, output)
+
     def test_copies_of_physical_volumes_are_seen(self) -> None:
         output = self.probe("", COPIES, "group:my-vg")[1]
         volumes = [line.split() for line in output.splitlines()[:-1]]

@@ -26,6 +26,7 @@ ADDRESS = "192.0.2.80"
 PORT = 5403
 """That of corosync-qnetd, so that one server can stand for it and for a service."""
 DISK = "/dev/sdb"
+DISK_LINK = "/dev/disk/by-id/scsi-3600a0b800029e5ac00000c7e4b2f1c3d"
 DISK_SIZE = 1 << 20
 LIBRARY = "usr/lib/interpose.so"
 ORIGINALS = "/usr/lib/originals/"
@@ -205,6 +206,10 @@ class Machines:
         self.remove(node, DISK)
         os.mknod(self.path(node, DISK), device.st_mode, device.st_rdev)
         self.write(node, "/sys/block/sdb/dev", f"{os.major(device.st_rdev)}:{os.minor(device.st_rdev)}\n")
+        # A stale copy keeps the WWID, so that only its content gives it away.
+        self.remove(node, DISK_LINK)
+        self.path(node, DISK_LINK).parent.mkdir(parents=True, exist_ok=True)
+        self.path(node, DISK_LINK).symlink_to(DISK)
 
     def connect_stale_copy(self, node: str) -> None:
         """It lasts until the next `restore`."""

@@ -65,7 +65,7 @@ package struct DeviceReport: Codable, Sendable, Equatable {
     package var wwids: [String: Set<String>] = [:]
     /// The devices of a driver such as PowerPath. The other devices with the same content are their paths.
     package var multipaths: Set<String> = []
-    /// By path, a digest of the superblock, or of the header of LVM's metadata, if it can be read.
+    /// By path, a digest of the blocks that an unmount or a change of LVM's metadata writes, if they can be read.
     package var contents: [String: String] = [:]
 
     package init() {}

@@ -17,6 +17,8 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
         package var context: String?
         /// Whether the node that has it mounted runs SELinux. Nil in a plan of version 1.0.0.
         package var labelsNewFiles: Bool?
+        /// Nil for a writable mount, and in a plan of version 1.0.0.
+        package var isReadOnly: Bool?
 
         /// The kernel shows these types for a file without a label.
         package var isLabelled: Bool {
@@ -166,7 +168,8 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
             label: value("LABEL"),
             type: value("TYPE"),
             context: value("CONTEXT"),
-            labelsNewFiles: value("SELINUX").map { $0 == "yes" }
+            labelsNewFiles: value("SELINUX").map { $0 == "yes" },
+            isReadOnly: value("READONLY").map { $0 == "yes" }
         )
     }
 

@@ -46,6 +46,10 @@ LONGEST_METADATA = 1 << 24
 DEVICES_FILE = "/etc/lvm/devices/system.devices"
 # What a direct read must be aligned to. The superblocks of all supported file systems fit into one such block.
 BLOCK = 4096
+# struct xfs_dsb and struct xlog_rec_header in fs/xfs/libxfs.
+XFS_MAGIC = "XFSB"
+XFS_GEOMETRY = ">4xI40xQ28xI8xI24xB"
+XFS_RECORD_MAGIC = "\xfe\xed\xba\xbe"
 # The links of udev and multipath that have a disk's NAA or EUI. Other serial numbers can differ between hosts.
 WWID_LINKS = ["/dev/disk/by-id/*", "/dev/mpath/*", "/dev/mapper/*"]
 WWID = re.compile(
@@ -342,31 +346,58 @@ def aligned_block():
         return mmap.mmap(zeros.fileno(), BLOCK, mmap.MAP_PRIVATE)
 
 
-def hash_blocks(path, offsets):
-    # type: (str, list[int]) -> str
-    """Reads past the cache without emptying it, which would sync a mounted file system."""
+def read_directly(path, offset):
+    # type: (str, int) -> str
+    """Reads a block past the cache without emptying it, which would sync a mounted file system."""
     aligned = aligned_block()
-    digest = sha1()
-    for offset in offsets:
-        # Without a buffer, the C library of Python 2 reads straight into the aligned memory too.
-        device = os.fdopen(os.open(path, os.O_RDONLY | os.O_DIRECT), "rb", 0)
-        try:
-            os.lseek(device.fileno(), offset - offset % BLOCK, 0)
-            digest.update(aligned[: device.readinto(aligned) or 0])
-        finally:
-            device.close()
-    return digest.hexdigest()
+    # Without a buffer, the C library of Python 2 reads straight into the aligned memory too.
+    device = os.fdopen(os.open(path, os.O_RDONLY | os.O_DIRECT), "rb", 0)
+    try:
+        os.lseek(device.fileno(), offset - offset % BLOCK, 0)
+        return aligned[: device.readinto(aligned) or 0].decode("latin-1")
+    finally:
+        device.close()
+
+
+def log_cycle(path, offset):
+    # type: (str, int) -> str
+    """Each sector of XFS's log is stamped with the number of the pass that has written it."""
+    block = read_directly(path, offset)
+    return block.startswith(XFS_RECORD_MAGIC) and block[4:8] or block[:4]
+
+
+def log_head(path):
+    # type: (str) -> list[int]
+    """The block of its own log that XFS has written last. Before version 5, an unmount may change nothing else."""
+    superblock = read_directly(path, 0)
+    if not superblock.startswith(XFS_MAGIC):
+        return []
+    size, start, group_size, length, shift = unpack(XFS_GEOMETRY, superblock)
+    if not start:
+        return []
+    first = ((start >> shift) * group_size + start % (1 << shift)) * size
+    low, high = -(-first // BLOCK), (first + length * size) // BLOCK
+    newest = log_cycle(path, low * BLOCK)
+    while high - low > 1:
+        middle = (low + high) // 2
+        if log_cycle(path, middle * BLOCK) == newest:
+            low = middle
+        else:
+            high = middle
+    return [low * BLOCK]
 
 
 def list_contents(paths, volumes):
     # type: (list[str], list[str]) -> None
-    """An unmount changes a superblock, and each change of a volume group the header of its metadata."""
+    """An unmount changes a superblock or a log, and each change of a volume group the header of its metadata."""
     for path in paths:
         try:
-            say("content", path, hash_blocks(path, path in volumes and [describe_volume(path)[1]] or [0, SUPERBLOCK]))
-        except EnvironmentError:
+            offsets = path in volumes and [describe_volume(path)[1]] or [0, SUPERBLOCK] + log_head(path)
+            blocks = ["%d %s" % (offset, read_directly(path, offset)) for offset in offsets]
+        except (EnvironmentError, OverflowError):
             # `DiskComparison` reports the missing line.
             continue
+        say("content", path, sha1("".join(blocks).encode("latin-1")).hexdigest())
 
 
 def list_all(subjects):

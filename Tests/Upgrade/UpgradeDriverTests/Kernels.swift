@@ -21,6 +21,7 @@ final class Kernels {
     let cluster: TwoSidedCluster
     var remnants: [String: Remnant] = [:]
     var isBlind = false
+    var hasWWIDs = true
     /// Changes what a node sees of the disks.
     var edit: (String, inout DeviceReport) -> Void = { _, _ in }
     var servers: [Bool: String] = [:]
@@ -68,6 +69,7 @@ final class Kernels {
             .init(path: "/dev/sdc", id: "p", group: $0, groupID: "g", isHidden: false)
         }
         report.contents = ["/dev/sdb": "unchanging", "/dev/sdc": "unchanging"]
+        if hasWWIDs { report.wwids = ["/dev/sdb": ["6001"], "/dev/sdc": ["6002"]] }
         edit(node.name, &report)
         return .devices(report)
     }

@@ -4,17 +4,17 @@ import Testing
 @testable import ModelClusters
 @testable import UpgradeDriver
 
-/// No node gets a service while it sees only a copy of its disk. None of these disks has a WWID.
+/// No node gets a service while it sees only a copy of its disk. `Disks` have no WWIDs.
 @Suite struct SameDiskTests {
     enum Device: String, CaseIterable {
         case fileSystem = "/dev/sdb"
         case physicalVolume = "/dev/sdc"
     }
 
-    /// Each start and stop of service:db changes both of its devices, unless they are read-only.
+    /// Each start and stop of service:db changes both of its devices, unless they are `isConstant`.
     private final class Disks {
         let kernels: Kernels
-        var isReadOnly = false
+        var isConstant = false
         var unreadable: Set<String> = []
         private var copy: (node: String, device: Device, content: Int)?
         private var users: [String] = []
@@ -25,6 +25,7 @@ import Testing
 
         init(size: Int = 2) {
             kernels = Kernels(size: size)
+            kernels.hasWWIDs = false
             kernels.edit = { [unowned self] node, report in
                 update()
                 report.contents = [:]
@@ -45,7 +46,7 @@ import Testing
 
         private func update() {
             let present = cluster.plan.order.filter { cluster[$0].active.contains("db") }
-            if present != users, !isReadOnly { content += 1 }
+            if present != users, !isConstant { content += 1 }
             users = present
         }
     }
@@ -104,15 +105,53 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true]) func equalBytesThatHaveNotChangedProveNothing(isRollback: Bool) throws {
+    enum Excuse: CaseIterable {
+        case rollback, readOnly, wwid
+    }
+
+    @Test(arguments: Excuse.allCases) func equalBytesThatHaveNotChangedProveNothing(excuse: Excuse) throws {
         let disks = Disks()
-        try advance(disks.cluster, untilHandedOver: isRollback)
-        disks.isReadOnly = true
+        try advance(disks.cluster, untilHandedOver: excuse == .rollback)
+        disks.isConstant = true
+        disks.kernels.hasWWIDs = excuse == .wwid
+        if excuse == .readOnly {
+            disks.cluster.facts.fileSystems[0].isReadOnly = true
+            disks.cluster.facts.fileSystems[0].device = "/dev/my-vg/data"
+        }
         disks.cluster.events = []
-        let outcome = try isRollback ? disks.cluster.driver().rollBack(nil) : disks.cluster.driver().apply()
+        let outcome = try excuse == .rollback ? disks.cluster.driver().rollBack(nil) : disks.cluster.driver().apply()
         #expect(outcome.exitStatus == 0, "\(outcome.text)")
         #expect(disks.notices.contains("not compared: the file system of /m, because the stop has not changed it"))
         #expect(!disks.notices.contains("sees the last change"))
+    }
+
+    @Test func aWritableDiskThatNothingProvesIsNotMounted() throws {
+        let disks = Disks()
+        let cluster = disks.cluster
+        try advance(cluster, untilHandedOver: false)
+        disks.isConstant = true
+        cluster.onEntry = { [unowned cluster] _ in #expect(!cluster["n1"].active.contains("db")) }
+        let outcome = try cluster.driver().apply()
+        #expect(outcome.seen.map(\.check) == [.devicesKnown, .devicesKnown], "\(outcome.text)")
+        #expect(cluster["n2"].active.contains("db"))
+
+        cluster.onEntry = { _ in }
+        let waived = try cluster.driver { $0.accepted = Waivers(outcome.seen.compactMap(\.waiver)) }.apply()
+        #expect(waived.exitStatus == 0, "\(waived.text)")
+        #expect(cluster["n1"].active.contains("db"))
+    }
+
+    @Test(arguments: [false, true]) func aLaterNodeJoinsWithAWWIDOrAWaiver(hasWWIDs: Bool) throws {
+        let disks = Disks()
+        let cluster = disks.cluster
+        try advance(cluster, untilHandedOver: true)
+        disks.kernels.hasWWIDs = hasWWIDs
+        if !hasWWIDs { disks.giveCopy(of: .fileSystem, to: "n2", isCold: false) }
+        let waivers = try cluster.driver(passing: true).apply().seen.compactMap(\.waiver)
+        #expect(waivers.map(\.text) == (hasWWIDs ? [] : ["devices-known:same-disks@n2"]))
+        #expect(cluster["n2"].units.isEmpty != hasWWIDs)
+        _ = try cluster.driver(passing: true) { $0.accepted = Waivers(waivers) }.apply()
+        #expect(!cluster["n2"].units.isEmpty)
     }
 
     @Test(arguments: ["n1", "n2"], [false, true])
@@ -197,13 +236,19 @@ import Testing
         #expect(try kernels.cluster.driver().apply().seen.first?.waiver?.text == "devices-known:copy-6001-6009")
     }
 
-    @Test func theDiskOfAServiceThatHasNotRunIsNotCompared() throws {
-        let kernels = Kernels(isMeasured: false)
+    @Test(arguments: [false, true], [false, true])
+    func aStoppedServiceNeedsAKnownDiskWithAWWID(isMeasured: Bool, hasWWIDs: Bool) throws {
+        let kernels = Kernels(isMeasured: isMeasured)
+        kernels.hasWWIDs = hasWWIDs
         kernels.cluster.oldSide.stop("db")
         kernels.cluster.editServices { if $0.group == "db" { $0.wasRunning = false } }
-        for _ in 0..<2 { _ = try kernels.cluster.driver().apply() }
-        let notice = "not compared: the file system of /m, because it has not been seen mounted"
-        #expect(kernels.cluster.events.contains { $0.text.hasPrefix(notice) })
+        _ = try kernels.cluster.driver().apply()
+        let outcome = try kernels.cluster.driver().apply()
+        let goesOn = isMeasured && hasWWIDs
+        #expect((outcome.exitStatus == 0) == goesOn, "\(outcome.text)")
+        #expect(kernels.cluster.journal.contains { $0.step == .disableService } == goesOn)
+        let waived = try kernels.cluster.driver { $0.accepted = Waivers(outcome.seen.compactMap(\.waiver)) }.apply()
+        #expect(waived.exitStatus == 0, "\(waived.text)")
     }
 
     @Test(arguments: ["/dev/sdb", "/dev/emcpowerz"]) func pathsAreNoCopiesBelowTheServicesDevice(upper: String) throws {

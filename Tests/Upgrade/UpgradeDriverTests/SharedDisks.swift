@@ -109,6 +109,7 @@ final class SharedDisks {
             var report = DeviceReport()
             let table = copies[node.name] ?? table
             report.contents = ["/dev/sdb": table]
+            if copies.isEmpty { report.wwids = ["/dev/sdb": ["6001"]] }
             report.gfs2 = [.init("/dev/sdb", name: table, isBusy: node.isNew ? isInUse : oldMounts.contains(node.name))]
             report.mappings = !node.isNew && activated.contains(node.name) ? ["san-www"] : []
             return .devices(report)

@@ -42,13 +42,14 @@ class Disk:
         self._extents = attach(self._image, FIRST_EXTENT, resources)
 
     def connect(self, host: Host) -> None:
-        """Gives a host that has just booted its device files, and /dev/disk/by-id/GROUP."""
+        """Gives a host that has just booted its device files, /dev/disk/by-id/GROUP and a link with a WWID."""
         for directory in ("/run/device-mapper", "/dev/disk/by-id"):
             host.path(directory).mkdir(parents=True, exist_ok=True)
         files = {str(self._whole): self._whole, f"/run/device-mapper/{self.service.mapping}": self._extents}
         for path, device in files.items():
             os.mknod(host.path(path), stat.S_IFBLK | 0o600, device.stat().st_rdev)
-        host.path(f"/dev/disk/by-id/{self.service.group}").symlink_to(f"../../{self._whole.name}")
+        for name in (self.service.group, f"scsi-36{self._whole.stat().st_rdev:031x}"):
+            host.path(f"/dev/disk/by-id/{name}").symlink_to(f"../../{self._whole.name}")
 
     def formatting(self) -> str:
         """The script that creates the group, the volume and the file system."""

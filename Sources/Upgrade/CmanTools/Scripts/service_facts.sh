@@ -26,13 +26,14 @@ runs_selinux() {
     case $context in *:*:*) ;; *) return 1 ;; esac
 }
 
-# Prints the device, what blkid knows, SELinux's label if there is one, and whether new files get one. The cache of
-# blkid may be stale.
+# Prints the device, what blkid knows, SELinux's label if there is one, whether the mount is read-only, and whether
+# new files get a label. The cache of blkid may be stale.
 describe_mount() {
     find_mount "$1" || unknown 'it is not mounted'
     printf '%s\n' "$device"
     case $device in /dev/*) need blkid && blkid -c /dev/null "$device" ;; esac
     stat -L -c ' CONTEXT="%C"' "$1" 2> /dev/null
+    case ,$mount_options, in *,ro,*) echo ' READONLY="yes"' ;; esac
     if runs_selinux; then echo ' SELINUX="yes"'; else echo ' SELINUX="no"'; fi
     answer yes
 }

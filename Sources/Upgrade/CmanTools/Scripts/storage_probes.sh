@@ -24,11 +24,11 @@ resolve() {
 }
 
 note_mount() {
-    case $2 in "$path" | "$path"'\040(deleted)') device=$1 ;; esac
+    case $2 in "$path" | "$path"'\040(deleted)') device=$1 mount_options=$4 ;; esac
     return 1
 }
 
-# Sets `device` to that of the last mount at $1, and returns whether there is one.
+# Sets `device` and `mount_options` to those of the last mount at $1, and returns whether there is one.
 find_mount() {
     resolve "$1"
     while [ "${path#* }" != "$path" ]; do path="${path%% *}\\040${path#* }"; done

@@ -118,8 +118,14 @@ struct DeviceChecks {
                 let tools = needsTools ? StorageChecks(snapshot: snapshot, site: site).missingTableTools() : []
                 let first = receivers.isEmpty ? early : receivers
                 let givers = reports.map(\.node).filter { !first.contains($0) }
-                let contents = DiskComparison(disks: disks, givers: givers, receivers: first).differences(with: owners)
-                { ask(measured.diskQuery(for: idle), on: reports.map(\.node)).byNode }
+                let comparison = DiskComparison(disks: disks, givers: givers, receivers: first)
+                var contents = comparison.differences(with: owners) {
+                    ask(measured.diskQuery(for: idle), on: reports.map(\.node)).byNode
+                }
+                if owner(of: index) == .old, !receivers.isEmpty {
+                    let stopped = state.services(of: [index]).filter { owners[$0.name] == nil }
+                    contents += comparison.unproven(forStopped: stopped)
+                }
                 let unread = owner(of: index) == .old ? disks.unreadable(on: givers) : []
                 return Array([disks.copies, disks.otherDisks, contents, unread, disks.gaps(on: first), tools].joined())
             }
@@ -229,8 +235,11 @@ struct DeviceChecks {
         return entry
     }
 
-    /// Why the other side may not have the disks that `side` has given up.
-    func otherContents(of index: Int, givenUpBy side: ClusterSide, into verdicts: DiskVerdicts) -> [Obstacle] {
+    /// Why the other side may not have the disks that `side` has given up. With `needsProof`, equal bytes that have not
+    /// changed do not suffice.
+    func otherContents(of index: Int, givenUpBy side: ClusterSide, needsProof: Bool, into verdicts: DiskVerdicts)
+        -> [Obstacle]
+    {
         let reports = ask(state.diskQuery(for: [index]), on: (state.oldNodes + state.newNodes).map(\.name))
         let silence = reports.obstacles { _ in [] }
         guard silence.isEmpty else { return silence }
@@ -238,7 +247,8 @@ struct DeviceChecks {
         // A twin that has appeared since the last gate would keep its node out of the comparison.
         let twins = comparison.disks.copies.filter { comparison.receivers.contains($0.node ?? "") }
         let marks = state.journal.handover?.marks ?? [:]
-        return twins + comparison.compare(since: marks, mayLoseDisks: side == .new, into: verdicts)
+        let differences = comparison.compare(since: marks, mayLoseDisks: side == .new, into: verdicts)
+        return twins + differences + (needsProof ? comparison.unproven(by: verdicts) : [])
     }
 
     /// Pacemaker can move its services to `node` as soon as that has joined.
@@ -248,9 +258,11 @@ struct DeviceChecks {
         let reports = ask(state.diskQuery(for: handovers), on: givers + [node.name])
         return handovers.flatMap { index in
             let disks = DiskChecks(state: state, index: index, reports: reports.byNode)
-            return DiskComparison(disks: disks, givers: givers, receivers: [node.name]).differences(
-                with: snapshot.owners
-            ) { ask(state.diskQuery(for: handovers), on: reports.map(\.node)).byNode }
+            let comparison = DiskComparison(disks: disks, givers: givers, receivers: [node.name])
+            let differences = comparison.differences(with: snapshot.owners) {
+                ask(state.diskQuery(for: handovers), on: reports.map(\.node)).byNode
+            }
+            return differences.isEmpty ? comparison.unproven(on: node.name) : differences
         }
     }
 

@@ -66,6 +66,12 @@ struct DiskChecks {
         }
     }
 
+    /// Whether `otherDisks` can compare the disk on all of `nodes`.
+    func hasWWID(_ subject: String, on nodes: [String]) -> Bool {
+        let byNode = identifiers.first { $0.subject == subject }?.byNode ?? [:]
+        return nodes.allSatisfy { byNode[$0]?.isEmpty == false }
+    }
+
     /// The WWIDs that each node gives for each disk. A logical volume has none, and DRBD has a disk on each node.
     private var identifiers: [(subject: String, byNode: [String: Set<String>])] {
         views.filter { !$0.byNode.values.contains(where: \.isReplica) }.map { subject, byNode in
@@ -123,6 +129,8 @@ struct DiskChecks {
         var isGroup = false
         /// Empty for the clustered storage.
         var services: [String] = []
+        /// That of a physical volume.
+        var group: String?
 
         var isReplica: Bool { paths.contains { $0.hasPrefix(DiskChecks.replica) } }
     }
@@ -163,6 +171,7 @@ struct DiskChecks {
         }
         for (group, users) in state.volumeGroups(of: index) {
             let volumes = report.volumes.filter { $0.group == group }
+            let services = state.services(of: [index]).filter { state.volumeGroups(of: $0).contains(group) }
             let namesakes = Dictionary(grouping: volumes, by: \.groupID).values.map { $0[0].path }
             disks.append(Disk(subject: "a volume group \(group)", paths: namesakes, isDirect: false, isGroup: true))
             disks += Dictionary(grouping: volumes, by: \.id).map { id, copies in
@@ -174,9 +183,8 @@ struct DiskChecks {
                     paths: paths,
                     users: users,
                     isDirect: isDirect,
-                    services: state.services(of: [index]).filter { state.volumeGroups(of: $0).contains(group) }.map(
-                        \.name
-                    )
+                    services: services.map(\.name),
+                    group: group
                 )
             }
         }

@@ -9,6 +9,10 @@ struct DiskMark: Codable, Sendable, Equatable {
 
 /// What the last comparison of a run has found, in sentences.
 final class DiskVerdicts {
+    /// The disks whose equal bytes have not just changed.
+    var unchanged: Set<String> = []
+    /// The disks on which the receivers have seen a change.
+    var proven: Set<String> = []
     var confirmed: [String] = []
     var notCompared: [String] = []
 }
@@ -70,18 +74,22 @@ struct DiskComparison {
         var obstacles: [Obstacle] = []
         var views = Dictionary(uniqueKeysWithValues: disks.views)
         for subject in directSubjects where views[subject] == nil { views[subject] = [:] }
-        verdicts.confirmed = []
+        (verdicts.confirmed, verdicts.unchanged, verdicts.proven) = ([], [], [])
         verdicts.notCompared = disks.state.services(of: [disks.index]).flatMap(disks.state.unidentifiedMounts).map {
             "not compared: the file system of \($0), because it has not been seen mounted, or has no UUID"
         }
         for (subject, byNode) in views.sorted(by: { $0.key < $1.key }) {
             switch outcome(for: subject, byNode, since: marks[subject], mayLoseDisks: mayLoseDisks) {
             case .same(let giver, let readers):
+                verdicts.proven.insert(subject)
                 let see = readers.count == 1 ? "sees" : "see"
                 verdicts.confirmed.append(
                     "\(Phrase.list(readers)) \(see) the last change to \(subject), as \(giver) does"
                 )
             case .notCompared(let reason): verdicts.notCompared.append("not compared: \(subject), because \(reason)")
+            case .unchanged(let reason):
+                verdicts.unchanged.insert(subject)
+                verdicts.notCompared.append("not compared: \(subject), because \(reason)")
             case .refused(let found): obstacles += found.map { $0.lasting(Self.lag).found(by: .sameDisk) }
             case .onVolume: break
             }
@@ -92,6 +100,7 @@ struct DiskComparison {
     private enum Outcome {
         case same(giver: String, receivers: [String])
         case notCompared(because: String)
+        case unchanged(because: String)
         case refused([Obstacle])
         /// A logical volume is active on one side at most, so its physical volumes are compared instead.
         case onVolume
@@ -103,12 +112,8 @@ struct DiskComparison {
         since mark: DiskMark?,
         mayLoseDisks: Bool
     ) -> Outcome {
-        if byNode.values.contains(where: \.isReplica) || replicatedSubjects.contains(subject) {
-            return .notCompared(because: "DRBD gives each node a disk of its own")
-        }
-        let readers = receivers.filter { node in
-            byNode[node].map { $0.users.isEmpty || $0.users.contains(node) } == true
-        }
+        if isReplicated(subject, byNode) { return .notCompared(because: "DRBD gives each node a disk of its own") }
+        let readers = readers(in: byNode)
         let writers = mark.map { [$0.node] } ?? givers
         let originals = writers.compactMap { node in content(of: byNode[node], on: node).map { (node, $0) } }
         guard directSubjects.contains(subject) || isPhysical(byNode) || !readers.isEmpty && !originals.isEmpty else {
@@ -132,10 +137,18 @@ struct DiskComparison {
             return isSame ? nil : Obstacle(.resource, node: node, text)
         }
         guard faults.isEmpty else { return .refused(faults) }
-        guard let mark else { return .notCompared(because: "it is not known to have changed just now") }
+        guard let mark else { return .unchanged(because: "it is not known to have changed just now") }
         return mark.content == original
-            ? .notCompared(because: "the stop has not changed it, as with a read-only mount")
+            ? .unchanged(because: "the stop has not changed it")
             : .same(giver: giver, receivers: readers)
+    }
+
+    func readers(in byNode: [String: DiskChecks.Disk]) -> [String] {
+        receivers.filter { node in byNode[node].map { $0.users.isEmpty || $0.users.contains(node) } == true }
+    }
+
+    func isReplicated(_ subject: String, _ byNode: [String: DiskChecks.Disk]) -> Bool {
+        byNode.values.contains(where: \.isReplica) || replicatedSubjects.contains(subject)
     }
 
     private func content(of disk: DiskChecks.Disk?, on node: String) -> String? {

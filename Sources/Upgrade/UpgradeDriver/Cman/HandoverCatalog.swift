@@ -172,8 +172,15 @@ extension Check {
         phase: .probe
     )
 
-    static func sameDisks(givenUpBy side: ClusterSide) -> Check {
-        sameDisk.variant { try $0.devices.otherContents(of: $0.stageIndex, givenUpBy: side, into: $0.diskVerdicts) }
+    static func sameDisks(givenUpBy side: ClusterSide, needsProof: Bool = false) -> Check {
+        sameDisk.variant(parts: needsProof ? [.devicesKnown] : []) {
+            try $0.devices.otherContents(
+                of: $0.stageIndex,
+                givenUpBy: side,
+                needsProof: needsProof,
+                into: $0.diskVerdicts
+            )
+        }
     }
 
     package static let lockTables = Check(

@@ -34,8 +34,8 @@ struct HandoverProcedure {
             steps += releasingStorage(once: released)
             released += [.storageReleased] + (storage.dualPrimaries.isEmpty ? [] : [.demotedOnOldSide])
         }
-        released +=
-            devicesReleased(by: .old, .everything) + (hasStarted(.startService) ? [] : sameDisks(givenUpBy: .old))
+        released += devicesReleased(by: .old, .everything)
+        if hasStorage, !hasStarted(.startService) { released.append(.sameDisks(givenUpBy: .old, needsProof: true)) }
         let start = step(
             .startService,
             gates: [gate(.release, released)],
