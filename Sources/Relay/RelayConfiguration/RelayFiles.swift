@@ -14,7 +14,8 @@ package struct RelayFiles: Sendable {
         case configVersion = "config_version"
     }
 
-    /// The file of the old nodes. They may also run corosync 3, whose defaults differ (docs/upgrade/udpu-to-knet.md).
+    /// The file of the old nodes. They may also run corosync 3, whose defaults differ
+    /// (docs/upgrade/manual-upgrade.md#convert-the-configuration).
     package private(set) var old: CorosyncConf
     /// The file of the upgraded nodes.
     package private(set) var new: CorosyncConf

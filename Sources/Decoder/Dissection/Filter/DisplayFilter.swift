@@ -1,7 +1,7 @@
 import WireFormat
 
 /// A display filter, which selects the packets to show. It is compiled once and evaluated without allocating. The
-/// language is a subset of Wireshark's; see docs/reference/filters.md.
+/// language is a subset of Wireshark's; see docs/analysis/decoding.md#display-filters.
 public struct DisplayFilter: Sendable {
     enum Node: Sendable {
         case and(Int, Int)
