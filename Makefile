@@ -44,8 +44,8 @@ NEEDS_MATCH := 2>&1 | awk '{ print; fflush() } /Test run with 0 tests/ { none = 
 	END { if (none) print "no test matches TESTS"; exit none }'
 RUN_TESTS = env RINGBRIDGE_SAMPLE=$(SAMPLE) $(RUN_SUITES) --scratch-path .build-test
 
-.PHONY: help setup-interop build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
-	test-patching test-bridged measure-rates lint package test-package test-reproducible bench bench-decode clean
+.PHONY: help setup-interop build build-tests demo check test test-long test-interop test-all fuzz sanitize lint package \
+	test-package test-reproducible bench bench-decode clean
 # Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
 # their timers.
 .NOTPARALLEL:
@@ -60,20 +60,10 @@ help:
 	@echo "make test-long  the simulator, the fixture library, fuzz seeds, programs, earlier releases and the judges; SAMPLE=n"
 	@echo "make test-interop  real corosync in namespaces, and Pacemaker's schedulers (root)"
 	@echo "make test-all  test, test-long and test-interop"
+	@echo "make cases  the laboratory's cases for the files that you have changed (root); CASES=..., SEED=n, OPTIONS=--list"
 	@echo "make release-check  the gate of a release, on the package (root, two hours); CASES=..., OPTIONS=--list"
 	@echo "make soak   all other cases, for MINUTES=n (root); CASES=..., OPTIONS=--list"
-	@echo "make test-faults  named faults of relay, guard and status on real daemons (root); CASES=..., OPTIONS=..."
-	@echo "make test-upgrade  ringbridge upgrade over ssh on real daemons (root); CASES=... or SEEDS=a..b, OPTIONS=..."
-	@echo "make test-patching  patch runs with real apt, dnf and zypper (root); CASES=..., OPTIONS=..."
-	@echo "make test-bridged  from cman to real Pacemaker through the bridge (root); CASES=... or SEEDS=a..b, OPTIONS=..."
-	@echo "make test-comparison  single faults beside the bridge and on pure Pacemaker (root); CASES=..., OPTIONS=..."
-	@echo "make test-ports  programs on cman's ports, with and without the bridge (root); SEEDS=a..b, OPTIONS=..."
-	@echo "make test-migration  ringbridge upgrade from cman and rgmanager to real Pacemaker (root); CASES=..., OPTIONS=..."
 	@echo "make test-conversion  converted cluster.conf files in Pacemaker's schedulers (root); OPTIONS=..."
-	@echo "make test-sweep  the driver's gates with broken tools, on mock nodes (root, hours); CASES=..., SAMPLE=n, OPTIONS=..."
-	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
-	@echo "make measure-rates  the published rates: campaign, driver and outages (root, hours); SEEDS=a..b, OPTIONS=..."
-	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
 	@echo "make check  test and lint, with warnings as errors"
 	@echo "make build  the program: .build/release/ringbridge"
 	@echo "make install  the program, its units, manual and fixtures; PREFIX=/usr/local, DESTDIR=..."
@@ -163,12 +153,6 @@ test-interop: test-rings
 
 test-all: test test-long test-interop
 
-test-faults: setup-interop build-tests
-	python3 -m lab.regressions $(OPTIONS) $(foreach case,$(CASES),'$(case)')
-
-test-upgrade: setup-interop build-tests
-	python3 -m lab.driver $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
-
 .PHONY: test-conversion
 test-conversion: setup-interop build-tests
 	python3 -m lab.conversion --plan $(OPTIONS)
@@ -176,47 +160,10 @@ test-conversion: setup-interop build-tests
 	python3 -m unittest lab.conversion.test_judge lab.conversion.test_plan lab.conversion.test_devices lab.conversion.test_ports \
 		lab.conversion.test_failed_stop lab.isolation.test_starts
 
-test-patching: setup-interop build-tests
-	python3 -m lab.patching $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+.PHONY: cases release-check soak setup-cases
+cases:
+	@exec python3 -m lab.release_check cases $(addprefix --seed=,$(SEED)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
-test-bridged: setup-interop build-tests
-	python3 -m lab.bridged $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
-
-.PHONY: test-ports
-test-ports: setup-interop build-tests
-	python3 -m lab.ports $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)
-
-.PHONY: test-comparison
-test-comparison: setup-interop build-tests
-	python3 -m lab.bridged.comparison $(OPTIONS) $(foreach case,$(CASES),'$(case)')
-
-.PHONY: test-migration
-test-migration: setup-interop build-tests
-	python3 -m lab.migration $(OPTIONS) $(foreach case,$(CASES),'$(case)')
-
-.PHONY: test-sweep
-test-sweep: setup-interop build-tests
-	python3 -m lab.sweep $(addprefix --sample=,$(filter-out all,$(SAMPLE))) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
-
-campaign: setup-interop build-tests
-	python3 -m lab.campaign $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)
-
-# A failure in one program must not cost the figures of the others. Repeat the command to resume.
-measure-rates: OUTAGES = .build/outages/$(SEEDS)
-measure-rates: setup-interop build-tests
-	$(if $(SEEDS),,$(error name the seeds, as in SEEDS=1..200))
-	status=0; \
-	python3 -m lab.campaign --seeds $(SEEDS) $(OPTIONS) || status=1; \
-	python3 -m lab.driver --seeds $(SEEDS) $(OPTIONS) || status=1; \
-	python3 -m lab.outages --seeds $(SEEDS) --output $(OUTAGES) $(OPTIONS) || status=1; \
-	python3 -m lab.outages.judge $(OUTAGES) || status=1; \
-	exit $$status
-
-# The guests' switch comes from ringbridge-lab, which is part of the test build.
-test-machines: setup-interop build-tests package
-	python3 -m lab.machines $(SCENARIOS)
-
-.PHONY: release-check soak setup-cases
 release-check:
 	@exec python3 -m lab.release_check gate $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 

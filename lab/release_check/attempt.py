@@ -15,11 +15,11 @@ from lab.harness import REPOSITORY
 from lab.release_check.case import Case
 from lab.release_check.overload import Gauge
 from lab.release_check.package import Package
-from lab.release_check.product import fingerprint
+from lab.release_check.product import fingerprint, version_of
 from lab.release_check.results import FROM_SOURCE, Outcome, Result
 
 NARROWING = re.compile(
-    r"MAKEFLAGS|CASES|EXCEPT|FULL|MINUTES|OPTIONS|PART|PREPARED|PROGRAM|SAMPLE|SEEDS|SUITES|TESTS"
+    r"MAKEFLAGS|CASES|EXCEPT|FULL|MINUTES|OPTIONS|PART|PREPARED|PROGRAM|SAMPLE|SEEDS?|SUITES|TESTS"
     r"|SIMULATION_\w+|RINGBRIDGE(?!_LAB$)\w*"
 )
 """With one of the caller's variables of these names, a case could run something else than its name says."""
@@ -84,7 +84,7 @@ class Attempt:
         variables |= {need.name: os.environ[need.name] for need in case.needs}
         # With CI, a test against real daemons fails instead of being skipped.
         variables |= {"CI": "1", "OUTPUT": str(self._output), "SEED": str(self.job.seed)}
-        variables |= {"PACKAGE": str(self._package.file), "COMMIT": self._package.commit}
+        variables |= {"PACKAGE": str(self._package.file or ""), "COMMIT": self._package.commit}
         if not case.is_from_source:
             variables["RINGBRIDGE"] = str(self._package.program)
         # The laboratories' own tests would report figures too.
@@ -125,6 +125,7 @@ class Attempt:
             outcome,
             commit=self._package.commit,
             build=FROM_SOURCE if case.is_from_source else self._package.build,
+            version=version_of(self._package.commit),
             parts=fingerprint(self._package.commit, case.parts),
             seed=self.job.seed if "$SEED" in case.command else 0,
             seconds=round(seconds),

@@ -7,6 +7,8 @@ from enum import Enum
 from lab.release_check.product import Part
 
 WHOLE_MACHINE = float("inf")
+PACKAGE_IF_ANY = '${PACKAGE:+--package "$PACKAGE"}'
+"""For a laboratory that runs the test build unless it is given a package."""
 
 
 class Need(Enum):
@@ -27,7 +29,7 @@ class Case:
     name: str
     """LABORATORY/CASE"""
     command: str
-    """For the shell, which has $PACKAGE, its executable $RINGBRIDGE, its $COMMIT, a $SEED and a directory $OUTPUT."""
+    """For the shell, which has the executable $RINGBRIDGE, its $PACKAGE if any, its $COMMIT, a $SEED and an $OUTPUT."""
     parts: Part
     """Those that it exercises."""
     cores: float
@@ -49,6 +51,11 @@ class Case:
     @property
     def runs_laboratory(self) -> bool:
         return "python3 -m lab." in self.command
+
+    @property
+    def needs_package(self) -> bool:
+        """The test build cannot stand in for it."""
+        return self.laboratory == "package" or "$PACKAGE" in self.command.replace(PACKAGE_IF_ANY, "")
 
     @property
     def lacks(self) -> list[Need]:

@@ -13,7 +13,7 @@ from lab.machines.plan import FIXED_SCENARIOS, SEEDED_SCENARIO
 from lab.migration import cases as migration
 from lab.patching.__main__ import CASES as PATCHING_CASES
 from lab.regressions import suite as regressions
-from lab.release_check.case import WHOLE_MACHINE, Case, Need
+from lab.release_check.case import PACKAGE_IF_ANY, WHOLE_MACHINE, Case, Need
 from lab.release_check.product import EVERYTHING, Part
 from lab.sweep.hazards import HAZARDS
 
@@ -29,7 +29,7 @@ MOVED_NODE_CORES = 0.2
 GUEST_CORES = 1.2
 KERNEL_CORES = 0.4
 OUTPUT = '--output "$OUTPUT"'
-PACKAGED = f'--package "$PACKAGE" {OUTPUT}'
+PACKAGED = f"{PACKAGE_IF_ANY} {OUTPUT}"
 COROSYNC2 = (Need.RINGBRIDGE_DAEMON,)
 RHEL6 = (Need.RINGBRIDGE_RHEL6,)
 FIXTURE_FIGURES = r"(?P<passed>\d+) passed, (?P<failed>\d+) failed, (?P<skipped>\d+) skipped"
@@ -78,7 +78,7 @@ def _guests() -> Iterator[Case]:
 
 
 def _containers() -> Iterator[Case]:
-    yield Case("containers/full-upgrade", _lab("full_upgrade", PACKAGED), DRIVER | RELAY, 0.8, 45)
+    yield Case("containers/full-upgrade", _lab("full_upgrade", '--package "$PACKAGE"', OUTPUT), DRIVER | RELAY, 0.8, 45)
     yield Case("containers/unneeded", _lab("unneeded", PACKAGED), DRIVER, DRIVEN_CORES, 20)
     for name in ("course", "mistakes"):
         command = _lab("newcomer", '--daemons "$RINGBRIDGE_RHEL6" --agents "$RINGBRIDGE_AGENTS"', OUTPUT, name)

@@ -9,17 +9,30 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from lab.cluster.installation import must
-from lab.harness import REPOSITORY, LaboratoryError, run
+from lab.harness import BUILD, REPOSITORY, LaboratoryError, run
 from lab.release_check.product import Part, fingerprint, uncommitted_files
+from lab.release_check.results import FROM_SOURCE
 
 
 @dataclass(frozen=True)
 class Package:
-    file: Path
+    file: Path | None
+    """None for the test build."""
     program: Path
     commit: str
     build: str
     """The start of the executable's SHA-256."""
+
+
+def none(head: str) -> Package:
+    """The test build of this checkout."""
+    return Package(None, BUILD / "ringbridge", head, FROM_SOURCE)
+
+
+def of_checkout(head: str) -> Package:
+    """Builds one with the uncommitted changes, which no recorded result may come from."""
+    subprocess.run(["make", "package"], cwd=REPOSITORY, check=True)
+    return Package(next(REPOSITORY.glob("dist/*.deb")), REPOSITORY / "dist/ringbridge", head, FROM_SOURCE)
 
 
 def unpack(file: Path, directory: Path) -> Package:

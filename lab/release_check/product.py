@@ -1,5 +1,6 @@
 """The parts of the product, and whether they differ between two commits."""
 
+import contextlib
 import functools
 import hashlib
 import re
@@ -27,6 +28,7 @@ class Part(Flag):
 
 EVERYTHING = ~Part(0)
 _COMMAND = "Sources/Command/ringbridge/"
+_VERSION = f"{_COMMAND}Version.swift"
 _INSTALLER = ("scripts/install-*", "scripts/collect-*", "scripts/components", "scripts/version")
 _PRODUCT = (
     *("Sources/*", "Plugins/*", "packaging/*", "fixtures/*", "captures/*", "Package.swift", "Makefile"),
@@ -48,7 +50,7 @@ OWNERS = {
 }
 """The first part with a matching pattern has the file."""
 _RELEVANT_LINES = {
-    f"{_COMMAND}Version.swift": r"^(?!.*(?:static let number|///)).*",
+    _VERSION: r"^(?!.*(?:static let number|///)).*",
     "Makefile": r"^.*\bRELEASE\b.*",
 }
 """Of these files, only the matching lines decide how the program behaves."""
@@ -77,14 +79,44 @@ def uncommitted_files() -> list[str]:
     return [entry[3:] for entry in git("status", "--porcelain", "--no-renames", "-uall", "-z").split("\0")[:-1]]
 
 
+def version_of(commit: str) -> str:
+    return "".join(re.findall(r'static let number = "(.*)"', git("show", f"{commit}:{_VERSION}")))
+
+
+def _relevant(path: str, text: str) -> str:
+    return "\n".join(re.findall(_RELEVANT_LINES[path], text, re.MULTILINE))
+
+
+def default_base(checkout: Path = REPOSITORY) -> str:
+    """The branch that this one follows, or else the one that a clone starts from."""
+    for revision in ("@{upstream}", "origin/HEAD"):
+        with contextlib.suppress(LaboratoryError):
+            return commit_of(revision, checkout)
+    return "HEAD"
+
+
+def changed_files(base: str, checkout: Path = REPOSITORY) -> list[str]:
+    """Those that differ, committed or not, from the commit at which the checkout's history has left that of `base`."""
+    fork = git("merge-base", commit_of(base, checkout), "HEAD", checkout=checkout).strip()
+
+    def matters(path: str) -> bool:
+        if path not in _RELEVANT_LINES or not (checkout / path).exists():
+            return True
+        before = git("show", f"{fork}:{path}", checkout=checkout)
+        return _relevant(path, before) != _relevant(path, (checkout / path).read_text(encoding="utf-8"))
+
+    listed = git("diff", "--name-only", "--no-renames", "-z", fork, "--", checkout=checkout)
+    listed += git("ls-files", "--others", "--exclude-standard", "-z", checkout=checkout)
+    return sorted(filter(matters, listed.split("\0")[:-1]))
+
+
 @functools.cache
 def _files(commit: str, checkout: Path) -> list[tuple[Part, str]]:
     files = []
     for entry in git("ls-tree", "-rz", commit, checkout=checkout).split("\0")[:-1]:
         path = entry.partition("\t")[2]
         if path in _RELEVANT_LINES:
-            text = git("show", f"{commit}:{path}", checkout=checkout)
-            entry = "\n".join(re.findall(_RELEVANT_LINES[path], text, re.MULTILINE))
+            entry = _relevant(path, git("show", f"{commit}:{path}", checkout=checkout))
         if part := part_of(path):
             files.append((part, entry))
     return files

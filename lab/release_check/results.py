@@ -30,6 +30,8 @@ class Result:
     outcome: Outcome
     time: str = field(default_factory=now)
     commit: str = ""
+    version: str = ""
+    """The latest release at that commit."""
     build: str = ""
     """That of the package, or FROM_SOURCE."""
     parts: str = ""

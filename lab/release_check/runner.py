@@ -43,7 +43,8 @@ class Runner:
                 if time.monotonic() >= next_start and (job := self._next_job()):
                     self._waiting.remove(job)
                     self._running.append(Attempt(job, self._package, self._directory))
-                    print(f"{job.case.name}: started", flush=True)
+                    seed = f" with SEED={job.seed}" * ("$SEED" in job.case.command)
+                    print(f"{job.case.name}: started{seed}", flush=True)
                     next_start = time.monotonic() + STAGGER
                 self._watch()
         finally:

@@ -1,6 +1,7 @@
-"""Which cases the gate and the soak run next, and what blocks a release."""
+"""Which cases the gate, the soak and `make cases` run, and what blocks a release."""
 
 import random
+import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
@@ -8,7 +9,7 @@ from lab.figures import DAMAGE
 from lab.release_check.attempt import Job
 from lab.release_check.case import Case
 from lab.release_check.claims import STATED_FAILURES
-from lab.release_check.product import fingerprint
+from lab.release_check.product import Part, fingerprint, part_of
 from lab.release_check.results import Outcome, Result
 
 FRESH_SEEDS = range(1_000_000, 10_000_000)
@@ -42,6 +43,18 @@ def soak_order(cases: Sequence[Case], results: Mapping[str, Result]) -> list[Cas
     failed = [case for case in judged if verdicts[case.name].outcome is Outcome.FAILED]
     passed = [case for case in judged if verdicts[case.name].outcome is Outcome.PASSED]
     return [*failed, *sorted(turns, key=turns.__getitem__), *passed]
+
+
+def exercising(cases: Sequence[Case], files: Sequence[str]) -> list[Case]:
+    """Those that exercise one of these files of the product, or run the laboratory that it belongs to."""
+    parts = {part for part in map(part_of, files) if part}
+    laboratories = {found[1] for file in files if (found := re.match(r"lab/(?!tests/)(\w+)", file))}
+    return [
+        case
+        for case in cases
+        if any(part in case.parts | Part.COMMON for part in parts)
+        or laboratories.intersection(re.findall(r"-m lab\.(\w+)", case.command))
+    ]
 
 
 def job_of(case: Case, earlier: Result | None) -> Job:

@@ -99,6 +99,19 @@ class FingerprintTests(unittest.TestCase):
             self.assertEqual("".join(initial for initial in after if after[initial] != before[initial]), voided, path)
             before = after
 
+    def test_changes_count_whether_they_are_committed_or_not(self) -> None:
+        self.checkout = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for path in ("Makefile", "edited", "deleted", "untouched"):
+            self.commit(path, "RELEASE = -O\n")
+        base = product.commit_of("HEAD", self.checkout)
+        self.commit("committed", "")
+        for path in ("Makefile", "edited", "new"):
+            (self.checkout / path).write_text("RELEASE = -O\nhelp:\n")
+        (self.checkout / "deleted").unlink()
+        self.assertEqual(product.changed_files(base, self.checkout), ["committed", "deleted", "edited", "new"])
+        (self.checkout / "Makefile").write_text("RELEASE = -Onone\n")
+        self.assertIn("Makefile", product.changed_files(base, self.checkout))
+
     def test_every_pattern_matches_a_file(self):
         files = product.git("ls-files").splitlines()
         for pattern in (pattern for patterns in product.OWNERS.values() for pattern in patterns):
@@ -124,6 +137,22 @@ class SelectionTests(unittest.TestCase):
         ]
         order = selection.soak_order(cases, {result.case: result for result in known})
         self.assertEqual([case.name for case in order], ["c/failed", "a/1", "b/1", "a/2", "c/old", "c/recent"])
+
+    def test_a_change_chooses_the_cases_that_exercise_it(self) -> None:
+        cases = [NAMED[name] for name in ("bridged/failover", "migration/bridge-upgrade", "decoder/fixtures")]
+        for file, chosen in (
+            ("Sources/Bridge/Sides/BridgeEngine.swift", "bm"),
+            ("Sources/Decoder/Dissection/Dissection.swift", "d"),
+            ("Sources/Protocols/CmanNode/CmanNode.swift", "bmd"),
+            ("lab/migration/cases.py", "m"),
+            ("lab/tests/test_bridged.py", ""),
+            ("docs/upgrade/bridge.md", ""),
+        ):
+            self.assertEqual("".join(case.name[0] for case in selection.exercising(cases, [file])), chosen, file)
+
+    def test_only_cases_that_install_the_package_need_one(self) -> None:
+        names = ("bridged/failover", "machines/upgrade", "package/installation", "source/reproducible", "source/fuzz")
+        self.assertEqual([NAMED[name].needs_package for name in names], [False, True, True, True, False])
 
     def test_a_failed_case_keeps_its_seed(self):
         self.assertEqual(selection.job_of(CASES[0], Result("a", Outcome.FAILED, seed=5)).seed, 5)

@@ -10,9 +10,10 @@ from pathlib import Path
 from unittest import mock
 
 from lab.cluster.waiting import wait_until
-from lab.release_check import overload, runner
+from lab.harness import BUILD
+from lab.release_check import overload, package, runner
 from lab.release_check.attempt import Job
-from lab.release_check.case import Case, Need
+from lab.release_check.case import PACKAGE_IF_ANY, Case, Need
 from lab.release_check.package import Package
 from lab.release_check.product import Part
 from lab.release_check.results import Outcome
@@ -45,9 +46,9 @@ class RunnerTests(unittest.TestCase):
             raise KeyboardInterrupt
         return overload.Sample(stall=float(len(self.results) < self.stalled_runs), tasks=1)
 
-    def outcomes(self, *cases, **limits):
+    def outcomes(self, *cases, tested=PACKAGE, **limits):
         self.results = []
-        runner.Runner(PACKAGE, self.directory, self.results.append).run([Job(each, 7) for each in cases], **limits)
+        runner.Runner(tested, self.directory, self.results.append).run([Job(each, 7) for each in cases], **limits)
         return [result.outcome for result in self.results]
 
     def test_a_case_gets_the_package_and_only_the_variables_that_it_needs(self):
@@ -55,6 +56,14 @@ class RunnerTests(unittest.TestCase):
         command += '"/packaged /package.deb 7 c" ]'
         with mock.patch.dict(os.environ, RINGBRIDGE="r", RINGBRIDGE_CIBS="c", RINGBRIDGE_DAEMON="d", SAMPLE="3"):
             self.assertEqual(self.outcomes(case(command, needs=(Need.RINGBRIDGE_CIBS,))), [Outcome.PASSED])
+
+    def test_without_a_package_a_laboratory_gets_the_test_build(self) -> None:
+        command = f'[ "$(echo $RINGBRIDGE {PACKAGE_IF_ANY})" = "{{}}" ]'
+        self.assertEqual(
+            self.outcomes(case(command.replace("{}", "/packaged --package /package.deb"))), [Outcome.PASSED]
+        )
+        unpackaged = case(command.replace("{}", str(BUILD / "ringbridge")))
+        self.assertEqual(self.outcomes(unpackaged, tested=package.none("HEAD")), [Outcome.PASSED])
 
     def test_the_figures_are_recorded(self):
         command = f"{reporting('writes=2, longest_pause=4')}; {reporting('writes=3, longest_pause=1')}; echo 9 ok"
