@@ -35,6 +35,7 @@ RHEL6 = (Need.RINGBRIDGE_RHEL6,)
 FIXTURE_FIGURES = r"(?P<passed>\d+) passed, (?P<failed>\d+) failed, (?P<skipped>\d+) skipped"
 OUTAGE_FIGURES = ".*?".join(
     rf"{source}:\s+right: (?P<{source}_right>\d+) of (?P<{source}_outages>\d+)"
+    rf".*?one cause only: (?P<{source}_named>\d+)"
     rf".*?critical finding: (?P<{source}_false>\d+) of (?P<{source}_reports>\d+)"
     rf".*?that warn: (?P<{source}_alarms>\d+) of (?P<{source}_healthy>\d+)"
     for source in ("packets", "logs", "both")
@@ -139,6 +140,8 @@ def _relay() -> Iterator[Case]:
         needs = COROSYNC2 * case.plan.needs_corosync2 + (Need.RINGBRIDGE_RELEASE,) * case.plan.needs_release
         yield Case(f"regressions/{case.name}", _lab("regressions", PACKAGED, case.name), RELAY, RING_CORES, 15, needs)
     yield Case("regressions/guide", 'scripts/test-guide "$PACKAGE"', RELAY, DRIVEN_CORES, 15)
+    # It judges the growth of memory only from 20 minutes on.
+    yield Case("regressions/memory", "scripts/soak 20", RELAY | BRIDGE, 1, 30)
 
 
 def _fresh_seeds() -> Iterator[Case]:

@@ -10,21 +10,24 @@ from pathlib import Path
 class Claim:
     id: str
     """Chooses its cases on the command line."""
-    table: str
-    text: str
-    real: str
+    subject: str
+    table: str = ""
+    """The place of its row. A claim without one appears only among the cases that have no result."""
+    tried: str = ""
+    """What its cases do, and what is real in them."""
     gate: list[str] = field(default_factory=list)
     soak: list[str] = field(default_factory=list)
-    """With shell wildcards."""
+    """With shell wildcards. A case belongs to the first claim that matches it."""
     by_hand: str = ""
     """The command or the method, if the runner has no case for it. Its result is recorded under `id`."""
-    result: list[str] = field(default_factory=list)
-    control: list[str] = field(default_factory=list)
-    """Both have phrases with the names of figures in braces. A phrase whose figure is missing is left out."""
+    found: list[str] = field(default_factory=list)
+    """Sentences with the names of figures in braces. They are left out if a case has failed, or a figure is missing."""
+    is_measurement: bool = False
+    """Its sentences only report figures. They therefore hold after a failure too, and its cases do not "pass"."""
 
     @property
     def figures(self) -> set[str]:
-        return {name for _, name, _, _ in string.Formatter().parse("".join(self.result + self.control)) if name}
+        return {name for _, name, _, _ in string.Formatter().parse("".join(self.found)) if name}
 
 
 _FILE = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))

@@ -1,25 +1,61 @@
 """Writes the tables of docs/evidence.md from the results. The text around them is written by hand."""
 
 import contextlib
+import functools
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 
 from lab.figures import Figures, combine
 from lab.harness import REPOSITORY, LaboratoryError
 from lab.release_check.case import Case
-from lab.release_check.claims import CLAIMS, GATE, Claim
+from lab.release_check.claims import CLAIMS, GATE, STATED_FAILURES, Claim
 from lab.release_check.results import Outcome, Result
 
 PAGE = REPOSITORY / "docs/evidence.md"
-SHORT_COMMIT = 7
+VERSIONS = REPOSITORY / "docs/reference/versions.md"
+
+
+class Releases:
+    """Names the build of a result, from the table of releases."""
+
+    def __init__(self, page: str) -> None:
+        rows = re.findall(r"^\| (\d+\.\d+\.\d+) \| ([0-9a-f]{7,}) \|", page, re.MULTILINE)
+        if not rows:
+            raise LaboratoryError(f"{VERSIONS} has no table of releases with their commits")
+        self._commits: dict[str, str] = dict(sorted(rows, key=lambda row: _numbers(row[0])))
+        self.latest = list(self._commits)[-1]
+
+    def name(self, result: Result) -> str:
+        for release, commit in self._commits.items():
+            if result.commit.startswith(commit):
+                return release
+        if not result.version:
+            return f"commit {result.commit[:7]}"
+        later = [release for release in self._commits if _numbers(release) > _numbers(result.version)]
+        return f"between {result.version} and {later[0]}" if later else f"after {result.version}"
+
+    def is_recent(self, result: Result) -> bool:
+        return _numbers(result.version) >= _numbers(self.latest)
+
+
+def _numbers(version: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", version)]
+
+
+@functools.cache
+def owner(name: str) -> Claim | None:
+    """The claim that a case belongs to."""
+
+    def has(claim: Claim) -> bool:
+        return name in claim.gate if name in GATE else any(fnmatchcase(name, pattern) for pattern in claim.soak)
+
+    return next(filter(has, CLAIMS), None)
 
 
 def cases_of(claim: Claim, cases: Sequence[Case]) -> list[Case]:
-    soak = [case for case in cases if case.name not in GATE]
-    chosen = [case for case in soak if any(fnmatchcase(case.name, pattern) for pattern in claim.soak)]
-    return [case for case in cases if case.name in claim.gate] + chosen
+    return [case for case in cases if owner(case.name) is claim]
 
 
 def _table(headings: Sequence[str], rows: Iterable[Sequence[object]]) -> list[str]:
@@ -27,61 +63,93 @@ def _table(headings: Sequence[str], rows: Iterable[Sequence[object]]) -> list[st
     return [lines[0], "|---" * len(headings) + "|", *lines[1:]]
 
 
-def _phrases(templates: Sequence[str], figures: Figures) -> list[str]:
-    phrases = []
+def _sentences(templates: Sequence[str], figures: Figures) -> list[str]:
+    sentences = []
     for template in templates:
         with contextlib.suppress(KeyError):
-            phrases.append(template.format_map(figures))
-    return phrases
+            sentences.append(template.format_map(figures))
+    return sentences
 
 
 def _verdicts(names: Iterable[str], results: Mapping[str, Result]) -> list[Result]:
     return [results[name] for name in names if name in results and results[name].has_verdict]
 
 
-def _row(claim: Claim, cases: Sequence[Case], results: Mapping[str, Result]) -> list[str]:
-    own = cases_of(claim, cases)
-    names = [claim.id] if claim.by_hand else [case.name for case in own]
-    judged = _verdicts(names, results)
-    figures = combine(result.figures for result in judged)
-    passed = sum(result.outcome is Outcome.PASSED for result in judged)
-    counts = [f"{passed} of {len(judged)} passed"] if judged else []
-    if missing := set(names) - {result.case for result in judged}:
-        needs = sorted({need.value for case in own if case.name in missing for need in case.needs})
-        counts.append(f"{len(missing)} not run" + f" (needs {' and '.join(needs)})" * bool(needs and not judged))
-    commits = sorted({result.commit[:SHORT_COMMIT] + ", by hand" * result.by_hand for result in judged})
-    return [
-        claim.text,
-        claim.real,
-        "; ".join([", ".join(counts), *_phrases(claim.result, figures)]),
-        "; ".join(_phrases(claim.control, figures)) or "none",
-        claim.by_hand or f"`make {'release-check' if claim.gate else 'soak'} CASES={claim.id}`",
-        "; ".join(commits),
-    ]
+def _names(claim: Claim, cases: Sequence[Case]) -> list[str]:
+    return [claim.id] if claim.by_hand else [case.name for case in cases_of(claim, cases)]
 
 
-def _coverage(cases: Sequence[Case], results: Mapping[str, Result]) -> list[str]:
+def _command(claim: Claim) -> str:
+    return claim.by_hand or f"`make {'release-check' if claim.gate else 'soak'} CASES={claim.id}`"
+
+
+def _failures(names: Sequence[str]) -> Iterator[str]:
+    for stated in dict.fromkeys(map(STATED_FAILURES.get, names)):
+        own = [f"`{name}`" for name in names if STATED_FAILURES.get(name) == stated]
+        yield f"**The case{'s' * (len(own) > 1)} {' and '.join(own)} failed.**"
+        if stated:
+            yield f'The [limits](limitations.md) admit this: "{stated}".'
+
+
+def _count(claim: Claim, total: int, judged: int, passed: int) -> list[str]:
+    """Only a claim with several cases has anything to count."""
+    sentences = []
+    if judged < total:
+        sentences.append(f"Only {judged} of the {total} cases {'has' if judged == 1 else 'have'} a result.")
+    if judged > 1 and not claim.is_measurement:
+        if passed < judged:
+            sentences.append(f"{passed} of the {judged} passed.")
+        else:
+            sentences.append("Both cases passed." if judged == 2 else f"All {judged} cases passed.")
+    return sentences
+
+
+def _row(claim: Claim, total: int, judged: Sequence[Result], releases: Releases) -> list[str]:
+    failed = [result.case for result in judged if result.outcome is Outcome.FAILED]
+    sentences = _count(claim, total, len(judged), len(judged) - len(failed))
+    if claim.is_measurement or not failed:
+        sentences += _sentences(claim.found, combine(result.figures for result in judged))
+    sentences += _failures(failed)
+    builds = sorted({releases.name(result) + ", by hand" * (result.by_hand and not claim.by_hand) for result in judged})
+    return [f"**{claim.subject}.** {claim.tried}", " ".join(sentences), "; ".join(builds), _command(claim)]
+
+
+def _coverage(cases: Sequence[Case], results: Mapping[str, Result], releases: Releases) -> list[str]:
     def row(title: str, names: list[str]) -> list[object]:
-        judged = [result for result in _verdicts(names, results) if not result.by_hand]
+        judged = _verdicts(names, results)
         counts = Counter(result.outcome for result in judged)
         verdicts = [counts[Outcome.PASSED], counts[Outcome.FAILED], len(names) - len(judged)]
-        return [title, len(names), *verdicts, max((result.load for result in judged), default="")]
+        return [title, len(names), *verdicts, sum(map(releases.is_recent, judged))]
 
     soak = [case for case in cases if case.name not in GATE]
     rows = [row("**the gate**", sorted(GATE)), row("**the soak**", [case.name for case in soak])]
     for laboratory in sorted({case.laboratory for case in soak}):
         rows.append(row(f"`{laboratory}/*`", [case.name for case in soak if case.laboratory == laboratory]))
     failed = [f"- `{name}` has failed." for name in sorted(results) if results[name].outcome is Outcome.FAILED]
-    headings = ("set", "cases", "passed", "failed", "no verdict", "highest load")
+    headings = ("set", "cases", "passed", "failed", "no result", f"results with {releases.latest} or later")
     return _table(headings, rows) + (["", *failed] if failed else [])
+
+
+def _untested(cases: Sequence[Case], results: Mapping[str, Result]) -> list[str]:
+    rows = []
+    for claim in CLAIMS:
+        names = _names(claim, cases)
+        if missing := len(names) - len(_verdicts(names, results)):
+            rows.append([claim.subject, f"{missing} of {len(names)}", _command(claim)])
+    return _table(("subject", "cases without a result", "command"), rows) if rows else ["Every case has a result."]
 
 
 def render(page: str, cases: Sequence[Case], results: Mapping[str, Result]) -> str:
     """Replaces what stands between each `<!-- table NAME -->` and the next `<!-- end -->`."""
-    tables = {"coverage": _coverage(cases, results)}
-    for name in {claim.table for claim in CLAIMS}:
-        rows = [_row(claim, cases, results) for claim in CLAIMS if claim.table == name]
-        tables[name] = _table(("claim", "what was real", "result", "control", "command", "commit"), rows)
+    releases = Releases(VERSIONS.read_text(encoding="utf-8"))
+    tables = {"coverage": _coverage(cases, results, releases), "untested": _untested(cases, results)}
+    rows: dict[str, list[list[str]]] = {claim.table: [] for claim in CLAIMS if claim.table}
+    for claim in CLAIMS:
+        names = _names(claim, cases)
+        if claim.table and (judged := _verdicts(names, results)):
+            rows[claim.table].append(_row(claim, len(names), judged, releases))
+    for name, own in rows.items():
+        tables[name] = _table(("what was tried", "what happened", "release", "command"), own)
     for name, lines in tables.items():
         place = re.search(f"<!-- table {name} -->(.*?)<!-- end -->", page, re.DOTALL)
         if not place:

@@ -28,12 +28,14 @@ class TrackedFileTests(unittest.TestCase):
         remedy = "run `python3 -m lab.release_check evidence`"
         self.assertEqual(page, evidence.render(page, CASES, results.load()), remedy)
 
-    def test_a_row_counts_failures_and_marks_runs_by_hand(self):
-        failed = Result("bridged/failover", Outcome.FAILED, commit="abc", by_hand=True, figures={"deliveries": 1234})
-        spoiled = Result("bridged/takeover", Outcome.SPOILED, figures={"deliveries": 1})
-        page = evidence.render(evidence.PAGE.read_text(), CASES, {each.case: each for each in (failed, spoiled)})
-        self.assertRegex(page, "0 of 1 passed, 3 not run; 1,234 deliveries.*abc, by hand")
-        self.assertIn("needs RHEL 6's daemons", page)
+    def test_every_case_belongs_to_a_claim(self) -> None:
+        """Otherwise the page would not list it as not tested."""
+        self.assertEqual([case.name for case in CASES if not evidence.owner(case.name)], [])
+
+    def test_a_claim_with_a_row_says_what_was_tried_and_found(self) -> None:
+        for claim in (claim for claim in CLAIMS if claim.table):
+            self.assertTrue(claim.found, claim.id)
+            self.assertEqual([text for text in (claim.tried, *claim.found) if not text.endswith(".")], [], claim.id)
 
     def test_an_entry_by_hand_never_replaces_a_failure_of_the_runner(self):
         failed = Result("case", Outcome.FAILED, time="1", figures={"damage": 1})
@@ -69,6 +71,45 @@ class TrackedFileTests(unittest.TestCase):
     def test_the_outage_judges_figures_are_read(self):
         text = "".join(f"{source}:\n{Figures(reports=5)}\n" for source in ("packets", "logs", "both"))
         self.assertEqual(re.search(OUTAGE_FIGURES, text, re.DOTALL)["both_reports"], "5")
+
+
+class RowTests(unittest.TestCase):
+    def rows(self, claim: str, *known: Result) -> list[str]:
+        """The claim's row, and then its line under "Not tested", as far as it has them."""
+        page = evidence.render(evidence.PAGE.read_text(), CASES, {result.case: result for result in known})
+        return [line for line in page.splitlines() if f"CASES={claim}`" in line]
+
+    def test_a_failure_withdraws_the_claim(self) -> None:
+        passed = Result("bridged/failover", Outcome.PASSED, figures={"deliveries": 1234})
+        spoiled = Result("bridged/takeover", Outcome.SPOILED, figures={"deliveries": 1})
+        row, untested = self.rows("one-quorum", passed, spoiled)
+        self.assertRegex(row, "Only 1 of the 4 cases has a result. No service ran twice.* 1,234 deliveries")
+        self.assertIn("| 3 of 4 |", untested)
+        row, _ = self.rows("one-quorum", passed, replace(spoiled, outcome=Outcome.FAILED))
+        self.assertIn("1 of the 2 passed. **The case `bridged/takeover` failed.**", row)
+        self.assertNotIn("No service ran twice", row)
+
+    def test_a_claim_without_a_result_is_only_listed_as_not_tested(self) -> None:
+        self.assertEqual(self.rows("fuzz"), ["| Fuzzing | 1 of 1 | `make soak CASES=fuzz` |"])
+
+    def test_a_measurement_does_not_pass_and_keeps_its_figures_after_a_failure(self) -> None:
+        names = ("comparison/3+0-any-power", "comparison/3+0-any-hang")
+        for outcome in (Outcome.PASSED, Outcome.FAILED):
+            known = [Result(name, outcome, figures={"faults": 4, "no_worse": 3}) for name in names]
+            row, _ = self.rows("single-faults", *known)
+            self.assertIn("6 of 8 faults", row)
+            self.assertNotIn("passed", row)
+            self.assertEqual("failed" in row, outcome is Outcome.FAILED)
+
+    def test_a_result_names_its_release(self) -> None:
+        releases = evidence.Releases("| 1.10.0 | bbbbbbb | x |\n| 1.9.0 | aaaaaaa | x |\n")
+        for commit, version, name in (
+            ("aaaaaaa12345", "1.9.0", "1.9.0"),
+            ("ccccccc12345", "1.9.0", "between 1.9.0 and 1.10.0"),
+            ("ccccccc12345", "1.10.0", "after 1.10.0"),
+            ("ccccccc12345", "", "commit ccccccc"),
+        ):
+            self.assertEqual(releases.name(Result("a", Outcome.PASSED, commit=commit, version=version)), name)
 
 
 class FingerprintTests(unittest.TestCase):
