@@ -22,6 +22,13 @@ import WireFormat
         #expect(departure.text == "node 2, legacy to ring: departure, frame 1404 to 1422 in 43.7 ms: crossed")
     }
 
+    @Test func aLeaveWithoutANodeIDEndsTheMemberAtItsAddress() throws {
+        let result = try Recording("corosync2-leave.pcap").checked()
+        let departure = try #require(result.passages.first { $0.subject == .departure })
+        #expect(departure.text == "node 3, legacy to ring: departure, frame 3436 to 3491 in 113.1 ms: crossed")
+        #expect(result.summary.verdict == .good)
+    }
+
     @Test func aLoneRingIsMerelySilent() throws {
         #expect(try Recording("lone-ring.pcap").checked().summary.verdict == .good)
         let summary = try Recording("votes-after-cut.pcap").checked().summary

@@ -57,8 +57,8 @@ struct RingReader {
     }
 
     mutating func process(_ packet: Dissection) {
-        guard let processor = packet.node, processor != 0, let source = packet.content.source,
-            packet.content.problem == nil
+        guard let source = packet.content.source, packet.content.problem == nil,
+            let processor = sender(of: packet, from: source)
         else { return }
         guard description.ringAddresses.isEmpty || description.ringAddresses.contains(source) else {
             foreignPackets += 1
@@ -171,6 +171,15 @@ struct RingReader {
             receiver.isPresent
         else { return }
         receiver.unanswered = (receiver.unanswered?.first ?? now, now)
+    }
+
+    /// Before corosync 3, a LEAVE names no sender, but lists it as failed (docs/protocol/totem-ring.md#leave).
+    private func sender(of packet: Dissection, from source: IPAddress) -> UInt32? {
+        guard packet.node == 0 else { return packet.node }
+        guard packet.facts.isLeave, let node = nodesByAddress[source], packet.facts.failed.contains(node) else {
+            return nil
+        }
+        return node
     }
 
     private func node(of processor: UInt32) -> UInt32? { nodeIDs == nil ? processor : nodeIDs?[processor] }
