@@ -69,6 +69,7 @@ extension Demonstration {
         }
         showCluster()
         for node in nodes { node.send("listen \(DemoTraffic.port)") }
+        try waitForListeners()
     }
 
     private func startBridge() throws {

@@ -39,8 +39,8 @@ final class DemoNode {
     private(set) var messages: [Message] = []
     /// The number of its own messages that were confirmed as delivered (legacy) or passed to the ring.
     private(set) var confirmed = 0
-    /// The number of ring members in its CPG group.
-    private(set) var listenerCount = 0
+    /// The ring members in the CPG group of the messages' port.
+    private(set) var listeners: [Int] = []
     /// Whether the node has reported that it left.
     private(set) var hasLeft = false
 
@@ -61,8 +61,11 @@ final class DemoNode {
     /// Nil while the process runs.
     var exitStatus: Int32? { client.process.exitStatus() }
 
+    /// Whether a `listen` has taken effect. cman binds a port at once, but joining a CPG group takes a message.
+    var isListening: Bool { side == .legacy || (side == .totem && files.ring.hasCman) || listeners.contains(id) }
+
     /// Changes whenever the node reports something new.
-    var progress: [Int] { [messages.count, confirmed, listenerCount, hasLeft ? 1 : 0] + members }
+    var progress: [Int] { [messages.count, confirmed, listeners.count, hasLeft ? 1 : 0] + members }
 
     func send(_ command: String) { client.send(command) }
 
@@ -117,7 +120,8 @@ final class DemoNode {
                 $0.split(separator: ":").first.flatMap { Int($0) }
             }
             answers += 1
-        case "group": listenerCount = (fields["nodes"] ?? "").split(separator: ",").count
+        case "group" where fields["group"] == "cman.\(DemoTraffic.port)":
+            listeners = (fields["nodes"] ?? "").split(separator: ",").compactMap { Int($0) }
         case "left": hasLeft = true
         default: break
         }

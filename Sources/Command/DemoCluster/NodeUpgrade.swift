@@ -37,6 +37,7 @@ extension Demonstration {
         showCluster()
         try waitForMessages(ignoring: new)
 
+        try waitForListeners()
         for node in nodes { traffic.broadcast(10, from: node, label: "e") }
         try waitForMessages(ignoring: new)
         try wait("node3 has received the last message of every node") {

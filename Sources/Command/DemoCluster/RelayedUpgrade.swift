@@ -18,8 +18,7 @@ extension Demonstration {
         try waitForViews("they form a ring") { _ in all }
         showCluster()
         for node in nodes { node.send("listen \(DemoTraffic.port)") }
-        // A node that joins the group later misses the earlier messages.
-        try wait("all three listen") { nodes.allSatisfy { $0.listenerCount == 3 } }
+        try waitForListeners()
         for node in nodes { traffic.broadcast(20, from: node, label: "a") }
         try waitForMessages()
 

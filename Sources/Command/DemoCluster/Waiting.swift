@@ -68,6 +68,11 @@ extension Demonstration {
         console.result("\(what) (\(elapsed) s)")
     }
 
+    /// A node misses the messages that the ring orders before its join of the group.
+    func waitForListeners() throws {
+        try wait("every node listens for messages") { nodes.allSatisfy(\.isListening) }
+    }
+
     func waitForMessages(ignoring newcomer: DemoNode? = nil) throws {
         try wait("every message arrives") {
             nodes.allSatisfy { $0 === newcomer || traffic.hasReached($0) }
