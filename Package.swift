@@ -190,7 +190,7 @@ Part.core.tests("UpgradeModel", ["Reporting", "UpgradeModel"], exclude: ["Record
 // MARK: Bridge
 
 Part.bridge.module("Bridging", ["EngineKit"], heat: .hot)
-Part.bridge.module("BridgeStandby", ["Bridging", "EngineKit"], heat: .hot)
+Part.bridge.module("BridgeStandby", ["Bridging", "EngineKit", "UpgradeModel"], heat: .hot)
 Part.bridge.module(
     "BridgeConfiguration",
     [
@@ -217,7 +217,10 @@ Part.bridge.module(
 )
 Part.bridge.module(
     "BridgeDecisions",
-    ["BridgeStandby", "Bridging", "CmanNode", "CmanWire", "EngineKit", "Sides", "TotemNode", "WireFormat"],
+    [
+        "BridgeStandby", "Bridging", "CmanNode", "CmanWire", "EngineKit", "Sides", "TotemNode", "UpgradeModel",
+        "WireFormat",
+    ],
     heat: .hot
 )
 Part.bridge.module(
@@ -248,10 +251,10 @@ Part.bridge.tests(
         "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging",
         "Captures", "ClusterTransport", "CmanNode", "CmanWire", "Configuration", "EngineKit", "LinuxRuntime",
         "PreflightKit", "Reporting", "Sides", "StatusAPI", "TestSupport", "TotemNode", "TotemSecurity", "TotemWire",
-        "WireFormat", "BridgeDecisions", logging,
+        "UpgradeModel", "WireFormat", "BridgeDecisions", logging,
     ]
 )
-Part.bridge.tests("BridgeStandby", ["BridgeStandby", "Bridging", "EngineKit"])
+Part.bridge.tests("BridgeStandby", ["BridgeStandby", "Bridging", "EngineKit", "UpgradeModel"])
 Part.bridge.tests("Bridging", ["Bridging", "EngineKit"])
 Part.bridge.tests(
     "Sides",
@@ -331,7 +334,8 @@ Part.simulator.module(
     "Simulation",
     [
         "BridgeDecisions", "BridgeStandby", "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire",
-        "EngineKit", "KnetNode", "RingRelay", "Sides", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+        "EngineKit", "KnetNode", "RingRelay", "Sides", "TotemNode", "TotemWire", "UpgradeModel", "VirtualNetworking",
+        "WireFormat",
     ],
     heat: .hot
 )
@@ -341,7 +345,7 @@ Part.simulator.tests(
     [
         "BridgeDecisions", "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "Bridging", "Captures",
         "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Sides", "Simulation", "TestSupport", "TotemNode",
-        "TotemWire", "VirtualNetworking", "WireFormat",
+        "TotemWire", "UpgradeModel", "VirtualNetworking", "WireFormat",
     ],
     heat: .hot
 )
@@ -551,8 +555,8 @@ Part.upgrade.tests(
 Part.upgrade.tests(
     "UpgradeDriver",
     [
-        "Applications", "CmanTools", "EngineKit", "ModelClusters", "Reporting", "TestSupport", "UpgradeDriver",
-        "UpgradeModel",
+        "Applications", "BridgeDecisions", "BridgeStandby", "Bridging", "CmanTools", "EngineKit", "ModelClusters",
+        "Reporting", "TestSupport", "UpgradeDriver", "UpgradeModel",
     ],
     exclude: ["Golden"]
 )

@@ -63,6 +63,9 @@ package struct BridgeMachine {
     /// Whether the corosync of this host has ever answered.
     var hasSeenCorosync = false
 
+    /// A kernel gives another up after 4 s without an acknowledgement.
+    private static let longestRingSilence = Interval.seconds(3)
+
     package init(engine: BridgeEngine, fencing: FencingMachine, standby: StandbyMachine?, rules: Rules) {
         self.engine = engine
         self.fencing = fencing
@@ -90,16 +93,27 @@ package struct BridgeMachine {
         defer { lastReview = now }
         standby?.ring = surroundings.ring
         standby?.isRingQuorate = surroundings.isRingQuorate
+        standby?.noteRingVotes(surroundings.ringVotes, at: now)
         // Without a carrier, this host must not let the other believe that the fault is there.
         standby?.hasRingLink = surroundings.hasLink.totem
         hasSeenCorosync = hasSeenCorosync || surroundings.ring != nil
         guard isActive else { return nil }
         let status = engine.status(at: now)
         reviewOwnNode(status, surroundings, at: now, into: &effects)
+        engine.setSilentRingNodes(silentRingNodes(status, surroundings, at: now), at: now, into: &effects)
         let evidence = FencingMachine.Evidence(status, surroundings, helloPeriod: rules.helloPeriod, at: now)
         let attempt = fencing.advance(to: now, evidence)
         for side in SideID.allCases { engine.setWitness(fencing.witness(on: side), on: side, at: now, into: &effects) }
         return attempt
+    }
+
+    /// The members that may be in another partition, although the ring has not given them up yet.
+    private func silentRingNodes(_ status: BridgeStatus, _ surroundings: Surroundings, at now: Instant) -> Set<UInt32> {
+        guard !status.sides.totem.isOperational || engine.ringDoubts(at: now).timeSinceStall == .zero else { return [] }
+        // knet sends four pings per token timeout.
+        let limit = min(rules.token * 3 / 10, Self.longestRingSilence)
+        let others = status.sides.totem.natives.map(\.id).filter { $0 != rules.hostNode }
+        return Set(others.filter { surroundings.lastHeard[$0].map { now - $0 > limit } == true })
     }
 
     /// Returns whether the proxies are being handed over, and not withdrawn.

@@ -1,6 +1,7 @@
 import BridgeStandby
 import Bridging
 import EngineKit
+import UpgradeModel
 
 /// Decides when the bridge fences a node (docs/upgrade/bridge.md#when-the-bridge-fences).
 ///
@@ -9,17 +10,14 @@ import EngineKit
 /// power switches accept only one session.
 package struct FencingMachine {
     package struct Rules {
-        /// The configured votes of each node.
-        package var votes: [UInt32: UInt32]
-        /// More than half of all configured votes, so that no other partition can have as many.
-        package var majority: UInt32
+        /// As the files have them.
+        package var votes: PresentVotes
         /// The number of fence methods of each node that has any.
         package var methods: [UInt32: Int]
         package var delay: Interval
 
-        package init(votes: [UInt32: UInt32], majority: UInt32, methods: [UInt32: Int], delay: Interval) {
+        package init(votes: PresentVotes, methods: [UInt32: Int], delay: Interval) {
             self.votes = votes
-            self.majority = majority
             self.methods = methods
             self.delay = delay
         }
@@ -31,8 +29,10 @@ package struct FencingMachine {
         package var answering = PerSide<Set<UInt32>>(both: [])
         /// The votes that each side requires, which an administrator may have raised.
         package var quorum = PerSide<UInt32>(both: 0)
-        /// The votes that members have now. What one has given up may be part of the other side's quorum.
+        /// The votes of the native members that the proxies see.
         package var votes: [UInt32: UInt32] = [:]
+        /// The votes that the corosync of the bridge's host counts, also while no proxy is in its ring.
+        package var ringVotes: [UInt32: UInt32] = [:]
         /// Whether a live node on a side would be heard.
         package var isListening = PerSide(both: false)
         /// When the last datagram of each node arrived, on either side.
@@ -71,6 +71,7 @@ package struct FencingMachine {
 
     package private(set) var rules: Rules
     package private(set) var records: [UInt32: Record]
+    package private(set) var votes: PresentVotes
     package private(set) var running: Attempt?
     private var natives = PerSide<Set<UInt32>>(both: [])
     private var progress: [UInt32: Progress] = [:]
@@ -80,21 +81,25 @@ package struct FencingMachine {
     /// `records` are those of the previous process.
     package init(_ rules: Rules, records: [UInt32: Record] = [:]) {
         self.rules = rules
-        self.records = records.filter { rules.votes[$0.key] != nil }
+        votes = rules.votes
+        self.records = records.filter { rules.votes.configured[$0.key] != nil }
         progress = self.records.filter { $0.value.standing == .failed }.mapValues { _ in Progress() }
     }
 
     // MARK: Inputs
 
-    /// Starts over with the records of another bridge. A running attempt still has to `finish`.
-    package mutating func adopt(_ records: [UInt32: Record]) {
+    /// Starts over with the knowledge of another bridge. A running attempt still has to `finish`.
+    package mutating func adopt(_ briefing: Briefing?) {
         let attempt = running
-        self = FencingMachine(rules, records: records)
+        self = FencingMachine(rules, records: briefing?.nodes ?? [:])
+        votes.seen = briefing?.votes ?? [:]
         running = attempt
     }
 
     package mutating func memberUp(_ node: UInt32, on side: SideID) {
         natives[side].insert(node)
+        // It may have rebooted, or changed sides.
+        if records[node] != Record(side: side, standing: .member) { votes.seen[node] = nil }
         set(Record(side: side, standing: .member), of: node)
     }
 
@@ -102,7 +107,9 @@ package struct FencingMachine {
         guard natives[side].remove(node) != nil else { return }
         guard !natives[side.other].contains(node) else { return memberUp(node, on: side.other) }
         switch departure {
-        case .left, .removed: set(nil, of: node)
+        case .left, .removed:
+            set(nil, of: node)
+            votes.seen[node] = 0
         case .died, .killed: set(Record(side: side, standing: .failed), of: node)
         case .unobserved: listeningSince[side] = nil
         }
@@ -117,6 +124,9 @@ package struct FencingMachine {
     /// The methods may have changed, so each node starts again with its first, and without a pause.
     package mutating func reconfigure(_ rules: Rules) {
         self.rules = rules
+        let seen = votes.seen
+        votes = rules.votes
+        votes.seen = seen
         for node in progress.keys {
             progress[node]?.nextMethod = 0
             progress[node]?.notBefore = .zero
@@ -130,6 +140,8 @@ package struct FencingMachine {
         for side in SideID.allCases {
             listeningSince[side] = evidence.isListening[side] ? listeningSince[side] ?? now : nil
         }
+        votes.note(evidence.ringVotes.filter { records[$0.key] == Record(side: .totem, standing: .member) })
+        votes.note(evidence.votes)
         var due: Attempt?
         // The longest wait comes first, so that a node whose agent hangs cannot starve the others.
         for (node, var work) in progress.sorted(by: { ($0.value.notBefore, $0.key) < ($1.value.notBefore, $1.key) }) {
@@ -138,7 +150,9 @@ package struct FencingMachine {
             let began = work.began ?? now
             work.began = began
             // No member answers until the witness has joined, which is no reason for an alarm.
-            if work.obstacle == .noQuorum, now - began < rules.delay, witness(on: side.other) != nil {
+            if work.obstacle == .noQuorum, now - began < rules.delay, witness(on: side.other) != nil,
+                votes.isMajority(candidates(on: side.other))
+            {
                 work.obstacle = .waiting
             }
             let since = wasPaused ? now : work.unobstructedSince ?? now
@@ -174,29 +188,34 @@ package struct FencingMachine {
 
     private mutating func set(_ record: Record?, of node: UInt32) {
         records[node] = record
+        // A legacy node that is off has lost its extra votes.
+        if record?.side == .legacy, [.fenced, .confirmed].contains(record?.standing) { votes.seen[node] = nil }
         progress[node] = record?.standing == .failed ? Progress() : nil
     }
 
     private func obstacle(toFencing node: UInt32, on side: SideID, _ evidence: Evidence) -> FencingState? {
         guard natives[side].isEmpty, side == .legacy || !evidence.hostRunsCorosync else { return .leftToPeers }
         guard rules.methods[node] != nil else { return .manual }
-        let heard = evidence.answering[side.other].intersection(natives[side.other]).reduce(UInt32(0)) {
-            $0 + min(rules.votes[$1, default: 0], evidence.votes[$1, default: .max])
-        }
-        guard heard >= max(rules.majority, evidence.quorum[side.other]) else { return .noQuorum }
+        let heard = evidence.answering[side.other].intersection(natives[side.other])
+        let total = heard.reduce(0) { $0 + UInt64(votes[$1]) }
+        guard votes.isMajority(heard), total >= evidence.quorum[side.other] else { return .noQuorum }
         return evidence.isListening[side] ? nil : .notListening
     }
 
-    private func votes(of nodes: some Sequence<UInt32>) -> UInt32 {
-        nodes.reduce(0) { $0 + rules.votes[$1, default: 0] }
+    /// The nodes that may be members of `side`.
+    private func candidates(on side: SideID) -> [UInt32] {
+        votes.configured.keys.filter { records[$0]?.side != side.other }
     }
 
     // MARK: Outputs
 
     /// The failed node whose proxy must join `side` to count its members; nil if they could not be a majority anyway.
     package func witness(on side: SideID) -> UInt32? {
-        let possible = rules.votes.keys.filter { records[$0]?.side != side.other }
-        guard natives[side.other].isEmpty, votes(of: possible) >= rules.majority else { return nil }
+        let possible = candidates(on: side)
+        // An administrator may be about to return the votes that they have given up.
+        guard natives[side.other].isEmpty, votes.isMajority(possible) || votes.isConfiguredMajority(possible) else {
+            return nil
+        }
         // Nodes are fenced in ascending order, so this one stays the witness until the end.
         return progress.keys.filter { records[$0]?.side == side.other && rules.methods[$0] != nil }.max()
     }

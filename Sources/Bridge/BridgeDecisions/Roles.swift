@@ -3,6 +3,7 @@ import Bridging
 import CmanWire
 import EngineKit
 import Sides
+import UpgradeModel
 import WireFormat
 
 /// Starts and ends the proxies of a bridge that takes turns with another.
@@ -81,12 +82,13 @@ extension BridgeMachine {
 
     package mutating func brief(from storage: some BridgeStorage, isHealthy: Bool) {
         guard isActive, standby != nil else { return }
-        let briefing = Briefing(
+        var briefing = Briefing(
             nodes: fencing.records,
             configVersion: engine.legacyConfigVersion,
             ringSequences: storage.ringSequences,
             isHealthy: isHealthy
         )
+        briefing.votes = fencing.votes.seen
         standby?.briefing = briefing
     }
 
@@ -132,14 +134,14 @@ extension BridgeMachine {
         self.standby?.isCutOff = false
         guard isActive else {
             engine = BridgeEngine(configuration: configuration, seed: seed)
-            fencing.adopt([:])
+            fencing.adopt(nil)
             return .handedOver
         }
         if standby.tenure.term > 0 {
             // What this host stored in an earlier term is outdated.
             configuration.reliableSequences = [:]
             configuration.unfinishedJoin = nil
-            fencing.adopt(standby.briefing?.nodes ?? [:])
+            fencing.adopt(standby.briefing)
         }
         if let briefing = standby.briefing {
             configuration.legacy.configVersion = max(configuration.legacy.configVersion, briefing.configVersion)

@@ -6,6 +6,8 @@ package struct Surroundings {
     /// The members that the corosync of this host reports, including proxies; nil unless it answers.
     package var ring: Set<UInt32>?
     package var isRingQuorate = false
+    /// The votes of those members.
+    package var ringVotes: [UInt32: UInt32] = [:]
     /// When the last datagram of each node arrived, on either side.
     package var lastHeard: [UInt32: Instant]
     /// Whether the interface of each side has a carrier.
@@ -22,6 +24,7 @@ extension FencingMachine.Evidence {
     package init(_ status: BridgeStatus, _ surroundings: Surroundings, helloPeriod: Interval, at now: Instant) {
         self.init()
         lastHeard = surroundings.lastHeard
+        ringVotes = surroundings.ringVotes
         hostRunsCorosync = surroundings.ring != nil
         guard !status.isStopping else { return }
         for id in SideID.allCases {

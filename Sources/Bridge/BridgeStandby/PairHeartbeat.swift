@@ -44,6 +44,11 @@ public struct PairHeartbeat: Codable, Equatable, Sendable {
     var doubtsRing: Bool?
     /// Whether the sender's firewall drops what its corosync sends to the receiver's node.
     package var isMuted: Bool?
+
+    // Release 7e81b0e1 sends none of the rest.
+
+    /// See `StandbyMachine.needsActiveHost`.
+    var needsActiveHost: Bool?
 }
 
 /// What the active bridge tells the standby, which has none of its files.
@@ -54,6 +59,8 @@ package struct Briefing: Codable, Equatable, Sendable {
     /// The proxies must not repeat a ring's id.
     package var ringSequences: [UInt32: UInt64]
     package var isHealthy: Bool
+    /// See `PresentVotes.seen`. Release 7e81b0e1 sends none.
+    package var votes: [UInt32: UInt32]?
 
     package init(nodes: [UInt32: NodeRecord], configVersion: UInt32, ringSequences: [UInt32: UInt64], isHealthy: Bool) {
         self.nodes = nodes

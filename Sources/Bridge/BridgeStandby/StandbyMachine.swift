@@ -1,5 +1,6 @@
 import Bridging
 import EngineKit
+import UpgradeModel
 
 /// Decides which bridge of a pair is active (docs/internals/standby-design.md).
 ///
@@ -114,6 +115,13 @@ public struct StandbyMachine {
         holdsTerm && fencedTerm == nil && peer(at: now).map { $0.state == .ready && $0.term == tenure.term } == true
     }
 
+    /// Whether the standby, whichever that is, could swap roles but not take over, because the members have no
+    /// majority without the active bridge's node.
+    package func needsActiveHost(at now: Instant) -> Bool {
+        guard !isActive else { return peer(at: now)?.needsActiveHost == true }
+        return state == .ready && majoritySince == nil && !natives(.legacy, now).isEmpty
+    }
+
     /// Whether the administrator's word that the other host is off would start a takeover.
     package func awaitsConfirmation(at now: Instant) -> Bool {
         !holdsTerm && tenure.isPaired && state != .stopped && now - lastSignOfLife > Self.lifetime
@@ -151,7 +159,8 @@ public struct StandbyMachine {
             doubtsLegacySide: isActive && doubts.legacy ? true : nil,
             reached: state == .ready ? reachTest.challenge(at: now) : nil,
             doubtsRing: isActive && doubts.totem ? true : nil,
-            isMuted: isMuted ? true : nil
+            isMuted: isMuted ? true : nil,
+            needsActiveHost: !isActive && needsActiveHost(at: now) ? true : nil
         )
     }
 
@@ -241,7 +250,17 @@ public struct StandbyMachine {
                 ($0.state, $0.checkpoint, Instant(nanoseconds: echo.clock) - .milliseconds(Int64($0.ageMilliseconds)))
             }
         }
-        if !isActive, heartbeat.term == tenure.term { briefing = heartbeat.briefing ?? briefing }
+        guard !isActive, heartbeat.term == tenure.term, var news = heartbeat.briefing else { return }
+        news.votes = news.votes ?? briefing?.votes
+        briefing = news
+    }
+
+    /// The votes that the corosync of this host counts. They keep the briefing current while no heartbeat does.
+    package mutating func noteRingVotes(_ counted: [UInt32: UInt32], at now: Instant) {
+        guard !isActive, peer(at: now)?.briefing?.votes == nil else { return }
+        var votes = votes
+        votes.note(counted)
+        briefing?.votes = votes.seen
     }
 
     /// Ends this bridge's term, if the other can take over. `proxies` is their state.
@@ -289,6 +308,12 @@ public struct StandbyMachine {
 
     private var holdsTerm: Bool { tenure.holder == rules.seat }
     private var records: [UInt32: NodeRecord] { briefing?.nodes ?? [:] }
+    private var votes: PresentVotes {
+        var votes = rules.votes
+        votes.seen = briefing?.votes ?? [:]
+        return votes
+    }
+
     private var lastSignOfLife: Instant { max(sign?.time ?? termBegan, overheard.lastProxy(records) ?? termBegan) }
 
     private mutating func begin(_ term: UInt64, at now: Instant) {
@@ -318,7 +343,7 @@ public struct StandbyMachine {
     private mutating func start(at now: Instant) {
         let hasWaited = now >= earliestStart
         // The first term is no takeover: that bridge starts as one without a standby does.
-        guard tenure.term == 0 || rules.isMajority(natives(.legacy, now).union(natives(.totem, now))) else {
+        guard tenure.term == 0 || votes.isMajority(natives(.legacy, now).union(natives(.totem, now))) else {
             state = hasWaited ? .noQuorum : .starting
             if hasWaited, canHandOver(at: now) { begin(tenure.term + 1, at: now) }
             return
@@ -356,13 +381,13 @@ public struct StandbyMachine {
         hasSharedRing = hasSharedRing || ring != nil && !hasPeerLeftRing
         let heard = PerSide(legacy: natives(.legacy, now), totem: natives(.totem, now))
         let all = heard.legacy.union(heard.totem)
-        majoritySince = rules.isMajority(all.filter { $0 != rules.peerNode }) ? majoritySince ?? now : nil
+        majoritySince = votes.isMajority(all.filter { $0 != rules.peerNode }) ? majoritySince ?? now : nil
         if fencedTerm != nil || fence.succeeded != nil {
             state = .fencing
         } else if let peer = peer(at: now), peer.state != .stopped, tenure.isPaired, !hasPeerYielded(at: now) {
             // A firewall must show now, and not only when the other host's vote is gone.
             let hearsAll = records.allSatisfy { $0.value.standing != .member || all.contains($0.key) }
-            let hearsEnough = hearsAll ? rules.isMajority(all) : majoritySince != nil && !heard.legacy.isEmpty
+            let hearsEnough = hearsAll ? votes.isMajority(all) : majoritySince != nil && !heard.legacy.isEmpty
             let isReady =
                 hearsEnough && !reachTest.isUnheard || peer.doubtsLegacySide == true && reachesMajority(at: now)
             state = peer.files != rules.files ? .differentFiles : isReady ? .ready : .noQuorum
@@ -382,7 +407,7 @@ public struct StandbyMachine {
         let legacy = overheard.legacyMembers(records, helloPeriod: rules.helloPeriod, at: now)
             .intersection(reachTest.reached)
         let hosts = overheard.ringHosts(records, at: now)
-        return !legacy.isEmpty && rules.isMajority(legacy.union(hosts.intersection(ring ?? hosts)))
+        return !legacy.isEmpty && votes.isMajority(legacy.union(hosts.intersection(ring ?? hosts)))
     }
 
     private func obstacleToFencing(_ heard: PerSide<Set<UInt32>>, at now: Instant) -> StandbyState? {
@@ -401,9 +426,9 @@ public struct StandbyMachine {
         guard isGone, now - majoritySince > rules.helloPeriod + Self.lifetime else { return .waiting }
         let answers = rules.peerNode.map(heard.totem.contains) == true
         let hasLostOneLink = !answers && rules.peerNode.flatMap { ring?.contains($0) } == true
-        // A shifted vote can give half of the nodes a quorum without any proxy.
+        // Lowered expected votes can give the ring a quorum that is no majority.
         let hasOwnQuorum = isRingQuorate && ring == heard.totem
-        let mayRunServices = answers && !hasYielded && (rules.isMajority(heard.totem) || hasOwnQuorum)
+        let mayRunServices = answers && !hasYielded && (votes.isMajority(heard.totem) || hasOwnQuorum)
         guard !heard.legacy.isEmpty, !mayRunServices, !hasLostOneLink else { return .spared }
         // If only the path between the two hosts has failed, the other has quorum, and its Pacemaker fences this one.
         let isCounted = overheard.countsProxies(heard.legacy, records, helloPeriod: rules.helloPeriod, at: now)

@@ -1,12 +1,11 @@
 import EngineKit
+import UpgradeModel
 
 /// The settings of one bridge of a pair.
 public struct StandbyRules: Sendable {
     package var seat: Seat
-    /// The configured votes of each node.
-    var votes: [UInt32: UInt32]
-    /// More than half of all configured votes.
-    var majority: UInt32
+    /// As the files have them.
+    var votes: PresentVotes
     /// How long the active bridge and its proxies must be silent before their host is fenced.
     var delay: Interval
     /// The same, once the corosync of this host has a ring without that host.
@@ -19,16 +18,11 @@ public struct StandbyRules: Sendable {
     /// A digest of the settings in which both bridges must agree.
     package var files: UInt64 = 0
 
-    public init(seat: Seat, votes: [UInt32: UInt32], majority: UInt32, delay: Interval, helloPeriod: Interval) {
+    public init(seat: Seat, votes: PresentVotes, delay: Interval, helloPeriod: Interval) {
         self.seat = seat
         self.votes = votes
-        self.majority = majority
         self.delay = delay
         delayAfterRing = delay
         self.helloPeriod = helloPeriod
-    }
-
-    func isMajority(_ nodes: Set<UInt32>) -> Bool {
-        nodes.reduce(0) { $0 + UInt64(votes[$1, default: 0]) } >= majority
     }
 }

@@ -1,7 +1,7 @@
 /// What one bridge of a pair is doing (docs/upgrade/bridge.md#the-status-of-the-standby-bridge).
 package enum StandbyState: String, Codable, Sendable, CaseIterable {
     case active
-    /// It could take over now.
+    /// It could swap roles now. Unless `StandbyMachine.needsActiveHost`, it could also take over.
     case ready
     /// It is its turn, and it is about to start its proxies.
     case starting

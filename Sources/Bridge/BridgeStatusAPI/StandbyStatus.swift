@@ -21,7 +21,11 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
     package var awaitsConfirmation = false
     /// True if the bridge on `peer` reports that its host receives nothing; otherwise nil.
     package var isPeerDeaf: Bool?
+    /// True if the state is `noQuorum` only because a takeover would lose the votes of the active bridge's node.
+    package var needsActiveHost: Bool?
     package var term: UInt64 = 0
+
+    package var canSwapRoles: Bool { isReady || needsActiveHost == true }
 
     package init(role: Role, host: String, peer: String, state: StandbyState) {
         self.role = role
@@ -44,6 +48,8 @@ package struct StandbyStatus: Codable, Sendable, Equatable {
         case .stopped where role == .standby: "the bridge on \(host) is stopping"
         case .stopped: "\(standby) was stopped"
         case .differentFiles: "\(standby) has other nodes or ports in its files than \(other)"
+        case .noQuorum where needsActiveHost == true:
+            "\(standby) could not take over, because the members have no majority without \(other)"
         case .noQuorum: "\(standby) does not hear enough members to take over"
         case .waiting: "\(silent): \(other) is not fenced yet, but will be if that lasts"
         case .stillHeard:

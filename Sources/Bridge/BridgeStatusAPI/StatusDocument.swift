@@ -307,13 +307,17 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     package var configVersion: UInt32?
     /// Whether `ringbridge upgrade` has started the bridge, and decides on the next step.
     package var isDriven: Bool?
+    /// Nil while all nodes have their configured votes, and from release 7e81b0e1.
+    package var shiftedVotes: ShiftedVotes?
 
     /// A standby has no proxies, so its document says nothing about the nodes and the sides.
     package var isOfStandby: Bool { standby?.role == .standby }
 
     /// The votes that `node` has now, which an upgrade shifts; the configured ones if the bridge does not know.
     package func votes(of node: Node) -> UInt32 {
-        [legacy, totem].filter { $0.quorum != nil }.flatMap(\.natives).first { $0.id == node.id }?.votes ?? node.votes
+        shiftedVotes?.nodes.first { $0.name == node.name }?.votes
+            ?? [legacy, totem].filter { $0.quorum != nil }.flatMap(\.natives).first { $0.id == node.id }?.votes
+            ?? node.votes
     }
 
     package init(
@@ -361,7 +365,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         // See `StatusCoding`.
         case totem = "corosync"
         case sockets, clm, recording, problems, nextStep, events, tokenRotation, tokenTimeout, isFinished
-        case clusterConf, fencing, services, pacemakerStep, hostNode, standby, configVersion, isDriven
+        case clusterConf, fencing, services, pacemakerStep, hostNode, standby, configVersion, isDriven, shiftedVotes
     }
 
     /// The age of this snapshot in seconds, at `now` (nanoseconds since 1970) and `clock` (monotonic). The endpoint's

@@ -1,5 +1,6 @@
 import Bridging
 import Reporting
+import UpgradeModel
 
 /// A bridge's status as text.
 package enum StatusText {
@@ -21,6 +22,7 @@ package enum StatusText {
             )
         }
         if let recording = status.recording { lines.append("recording: \(recording)") }
+        if let shift = status.shiftedVotes { lines.append("shifted votes: \(shift.summary)") }
         lines += hosts(status)
         if let fencing = status.fencing { lines += describe(fencing) }
         if let services = status.services { lines.append("services: \(describe(services))") }

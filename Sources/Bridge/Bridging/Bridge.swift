@@ -28,6 +28,8 @@ public struct Bridge: Sendable {
     var isExcluding = PerSide(both: false)
     /// Nodes that get no proxy until they answer again, even if they leave and return meanwhile.
     var unreachable = PerSide<Set<UInt32>>(both: [])
+    /// The members of a broken ring that are not heard. Each keeps its legacy proxy, but gets no new one.
+    var silentRingNodes: Set<UInt32> = []
     /// The sides that get no proxies at all for now.
     var isSuspended = PerSide(both: false)
     /// Messages queued for each side, by sender.

@@ -126,6 +126,18 @@ extension Bridge {
         noteProxyDeadline()
     }
 
+    /// Returns whether that is news.
+    package mutating func setSilentRingNodes(_ nodes: Set<UInt32>, at now: Instant, into actions: inout [BridgeAction])
+        -> Bool
+    {
+        guard nodes != silentRingNodes else { return false }
+        let heard = silentRingNodes.subtracting(nodes)
+        silentRingNodes = nodes
+        for node in heard.sorted() { reconcile(node, at: now, into: &actions) }
+        noteProxyDeadline()
+        return true
+    }
+
     /// Removes all proxies from `side` at once, or lets them return.
     package mutating func suspend(_ suspends: Bool, _ side: SideID, at now: Instant, into actions: inout [BridgeAction])
     {
@@ -203,6 +215,9 @@ extension Bridge {
         guard !isStopping, !isSuspended[side], nodes[node] != nil, natives[side][node] == nil,
             isReached || witnesses[side] == node
         else { return false }
+        if side == .legacy, silentRingNodes.contains(node) {
+            return proxies[side][node].map { $0.isMember || $0.state == .joining } == true
+        }
         return configuration.traits[side].proxiesFormAlone || !natives[side].isEmpty || proxies[side][node] != nil
     }
 

@@ -192,6 +192,13 @@ public struct BridgeEngine: Sendable {
         settle(at: now, into: &effects)
     }
 
+    /// See `StaleVotes`.
+    package mutating func setSilentRingNodes(_ nodes: Set<UInt32>, at now: Instant, into effects: inout BridgeEffects) {
+        guard bridge.setSilentRingNodes(nodes, at: now, into: &actions) else { return }
+        sides.legacy[0].followOtherSide(silentNodes: nodes)
+        settle(at: now, into: &effects)
+    }
+
     /// Keeps all proxies out of the ring, or lets them return.
     package mutating func setYielding(_ isYielding: Bool, at now: Instant, into effects: inout BridgeEffects) {
         bridge.suspend(isYielding, .totem, at: now, into: &actions)

@@ -50,6 +50,9 @@ protocol SideAdapter: SideSuccession, SideResumption {
     /// The other side has become able or unable to order messages.
     mutating func followOtherSide(isOperational: Bool, at now: Instant)
 
+    /// These native members of the other side are not heard, but have not been given up yet.
+    mutating func followOtherSide(silentNodes: Set<UInt32>)
+
     /// Another host has the address of a proxy, which must stop sending.
     mutating func addressLost(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects)
 
@@ -73,6 +76,8 @@ extension SideAdapter {
     var tokenRotations: DurationHistogram { DurationHistogram() }
 
     mutating func followOtherSide(isOperational: Bool, at now: Instant) {}
+
+    mutating func followOtherSide(silentNodes: Set<UInt32>) {}
 
     mutating func reconfigure(
         _ settings: BridgeEngineConfiguration.Totem,

@@ -25,6 +25,6 @@ extension BridgeReport {
         configVersion = status.configVersion.map(Int.init)
         problems = status.problems
         isActive = !status.isOfStandby
-        isStandbyReady = status.standby?.isReady == true
+        isStandbyReady = status.standby?.canSwapRoles == true
     }
 }

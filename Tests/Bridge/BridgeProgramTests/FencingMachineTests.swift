@@ -3,6 +3,7 @@ import BridgeStatusAPI
 import Bridging
 import EngineKit
 import Testing
+import UpgradeModel
 
 @testable import BridgeDecisions
 
@@ -16,7 +17,7 @@ private final class Bench {
         let votes = Dictionary(uniqueKeysWithValues: legacy.union(totem).map { ($0, UInt32(1)) })
         let methods = votes.mapValues { _ in 2 }
         machine = FencingMachine(
-            .init(votes: votes, majority: UInt32(votes.count / 2 + 1), methods: methods, delay: .seconds(15))
+            .init(votes: PresentVotes(configured: votes), methods: methods, delay: .seconds(15))
         )
         for node in legacy { machine.memberUp(node, on: .legacy) }
         for node in totem { machine.memberUp(node, on: .totem) }
@@ -99,12 +100,15 @@ private final class Bench {
         #expect(bench.machine.witness(on: .totem) == nil)
     }
 
-    @Test func votesThatWereGivenUpOrAddedDoNotCount() {
+    @Test(arguments: [([2, 1, 0], false), ([2, 1, 1], false), ([0, 2, 0], true), ([1, 1, 1], true)])
+    func onlyAMajorityOfThePresentVotesFences(votes: [UInt32], fences: Bool) {
+        bench.evidence.votes = Dictionary(uniqueKeysWithValues: zip(1..., votes))
+        #expect(bench.wait(1) == nil)
+        bench.evidence.votes[1] = nil
         bench.kill1()
-        bench.evidence.votes = [2: 2, 3: 0]
-        #expect(bench.wait() == nil && state == .noQuorum)
-        bench.evidence.votes = [2: 1, 3: 1]
-        #expect(bench.wait() == 15)
+        #expect(bench.wait(1) == nil)
+        #expect(state == (fences ? .waiting : .noQuorum))
+        #expect((bench.wait() != nil) == fences)
     }
 
     @Test func theDelayStartsAgainWhenACutHeals() {

@@ -6,13 +6,14 @@ import EngineKit
 import Foundation
 import TestSupport
 import Testing
+import UpgradeModel
 import WireFormat
 
 @testable import BridgeProgram
 
 @Suite struct StandbyRuntimeTests {
     private let machine = StandbyMachine(
-        StandbyRules(seat: .first, votes: [:], majority: 1, delay: .zero, helloPeriod: .zero),
+        StandbyRules(seat: .first, votes: .init(configured: [:]), delay: .zero, helloPeriod: .zero),
         session: .max,
         at: .zero
     )

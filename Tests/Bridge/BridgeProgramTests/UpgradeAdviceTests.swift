@@ -6,6 +6,7 @@ import EngineKit
 import LinuxRuntime
 import Sides
 import Testing
+import UpgradeModel
 
 @testable import BridgeProgram
 
@@ -33,6 +34,24 @@ import Testing
         let driven = StatusTests.advice(status, circumstances)
         #expect(byHand.nextStep.contains("start corosync") && driven.problems == byHand.problems)
         #expect(driven.nextStep.contains("`ringbridge upgrade status`") && driven.pacemakerStep == nil)
+    }
+
+    @Test(arguments: [FencingState.noQuorum, .waiting, .leftToPeers, .confirmed], [false, true])
+    func votesAreRestoredOnlyOnceTheIndispensableNodeIsOff(state: FencingState, isDriven: Bool) {
+        var votes = PresentVotes(configured: [1: 1, 2: 1, 3: 1])
+        votes.note([1: 2, 2: 0])
+        var status = StatusTests.document(legacy: [], totem: [2, 3])
+        status.shiftedVotes = votes.shift(among: [1, 2, 3]) { "node\($0)" }
+        let lost = FencingStatus.Node(id: 1, name: "node1", side: "legacy", state: state, failures: 0)
+        status.fencing = FencingStatus(method: .agents, nodes: [lost])
+        var circumstances = UpgradeCircumstances()
+        circumstances.isDriven = isDriven
+        let step = StatusTests.advice(status, circumstances).nextStep
+        #expect(step.contains("switch it off, and only then run") == !lost.isFenced, "\(step)")
+        #expect(step.contains("on node2, set `quorum_votes: 1`") == (lost.isFenced && !isDriven), "\(step)")
+        #expect(step.contains("`ringbridge upgrade apply --confirm-fenced node1`") == isDriven, "\(step)")
+        #expect(status.votes(of: status.nodes[1]) == 0)
+        #expect(StatusText.render(status).contains("node2 has 0 instead of 1; quorum depends on node1"))
     }
 
     @Test func aDoubtfulRingClosesTheNextStep() {

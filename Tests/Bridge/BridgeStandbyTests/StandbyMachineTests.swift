@@ -2,6 +2,7 @@ import BridgeStandby
 import Bridging
 import EngineKit
 import Testing
+import UpgradeModel
 
 /// Nodes 1 and 2 are legacy. The first bridge runs on node 4, and the second on node 3.
 private struct Pair {
@@ -16,8 +17,8 @@ private struct Pair {
     var members: Int?
 
     static func rules(_ seat: Seat) -> StandbyRules {
-        let votes: [UInt32: UInt32] = [1: 1, 2: 1, 3: 1, 4: 1]
-        var rules = StandbyRules(seat: seat, votes: votes, majority: 3, delay: .seconds(15), helloPeriod: .seconds(5))
+        let votes = PresentVotes(configured: [1: 1, 2: 1, 3: 1, 4: 1])
+        var rules = StandbyRules(seat: seat, votes: votes, delay: .seconds(15), helloPeriod: .seconds(5))
         rules.peerNode = seat == .first ? 3 : 4
         rules.methods = 1
         return rules
@@ -90,6 +91,32 @@ private struct Pair {
         pair.heard.legacy = []
         pair.run(12)
         #expect(pair.second.state == .noQuorum)
+    }
+
+    @Test func aStandbyThatNeedsTheActiveHostCanOnlySwapRoles() {
+        var pair = Pair()
+        #expect(!pair.first.needsActiveHost(at: pair.now))
+        pair.first.briefing?.votes = [3: 0]
+        pair.run(1)
+        #expect(pair.first.needsActiveHost(at: pair.now))
+        #expect(pair.second.needsActiveHost(at: pair.now))
+        #expect(pair.first.canHandOver(at: pair.now))
+    }
+
+    enum Source: CaseIterable {
+        case briefing, corosync
+    }
+
+    @Test(arguments: Source.allCases, [([2, 1, 0, 1], true), ([1, 1, 0, 2], false)])
+    func aStandbyCountsThePresentVotes(source: Source, shift: (votes: [UInt32], fences: Bool)) {
+        var pair = Pair()
+        let votes = Dictionary(uniqueKeysWithValues: zip(UInt32(1)..., shift.votes))
+        pair.first.briefing?.votes = source == .briefing ? votes : [:]
+        pair.run(1)
+        pair.cut(for: 3)
+        if source == .corosync { pair.second.noteRingVotes(votes, at: pair.now) }
+        pair.cut(for: 60)
+        #expect(pair.fences == (shift.fences ? [.first] : []))
     }
 
     @Test func aStandbyThatNoMemberAnswersIsNotReady() {

@@ -1,6 +1,7 @@
 import BridgeStandby
 import EngineKit
 import Foundation
+import UpgradeModel
 
 /// The heartbeats that a standby reads after authentication, one per line. It hears no node, so none of them may make
 /// it fence or start.
@@ -12,7 +13,12 @@ struct StandbyTarget: FuzzTarget {
         """
 
     func run(_ input: UnsafeRawBufferPointer) {
-        let rules = StandbyRules(seat: .second, votes: [1: 1], majority: 1, delay: .zero, helloPeriod: .seconds(1))
+        let rules = StandbyRules(
+            seat: .second,
+            votes: .init(configured: [1: 1]),
+            delay: .zero,
+            helloPeriod: .seconds(1)
+        )
         var now = Instant.zero
         var machine = StandbyMachine(rules, session: 1, at: now)
         for line in input.split(separator: UInt8(ascii: "\n")) {

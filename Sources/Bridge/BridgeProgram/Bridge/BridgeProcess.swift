@@ -389,6 +389,7 @@ public struct BridgeProcess: LoopParticipant {
             hasLink: PerSide(legacy: interfaces.legacy.hasLink, totem: interfaces.totem.hasLink)
         )
         surroundings.isRingQuorate = ring?.isQuorate == true
+        surroundings.ringVotes = ring?.votes ?? [:]
         fencer.collect(for: &machine.fencing, at: now)
         if let attempt = machine.review(surroundings, at: now, into: &effects) { fencer.start(attempt) }
         fencer.save(machine.fencing.records)

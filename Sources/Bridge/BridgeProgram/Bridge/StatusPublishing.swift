@@ -8,6 +8,7 @@ import EngineKit
 import LinuxRuntime
 import Sides
 import StatusAPI
+import UpgradeModel
 import WireFormat
 
 /// Publishes the status on the admin endpoint.
@@ -44,6 +45,9 @@ extension BridgeProcess {
         circumstances.hostNode = hostNode
         circumstances.configVersion = machine.engine.legacyConfigVersion
         circumstances.isDriven = isDriven
+        circumstances.shiftedVotes = machine.fencing.votes.shift(among: Set(machine.fencing.records.keys)) { id in
+            settings.nodes.first { $0.id == id }?.name ?? "node \(id)"
+        }
         if let standby, let pair = machine.standby {
             circumstances.standby = standby.status(of: pair, at: now)
             if pair.peer(at: now)?.state == .active { circumstances.briefing = pair.briefing }

@@ -44,7 +44,7 @@ package struct BridgeControl {
         let roles = "active on \(pair.peer), and \(pair.host) has the standby bridge"
         if pair.role == .standby, pair.isPeerActive { return "the bridge is already \(roles)".visible }
         // After a restart, the bridges need a moment to hear each other.
-        guard pair.role == .active, try waitBriefly(from: pair, until: \.isReady) else {
+        guard pair.role == .active, try waitBriefly(from: pair, until: \.canSwapRoles) else {
             throw Failure("cannot hand over: \(pair.summary); check `ringbridge status`")
         }
         return try send(.handOver) {

@@ -3,32 +3,27 @@ import BridgeDecisions
 import ClusterTransport
 import Configuration
 import Glibc
+import UpgradeModel
 
-/// Where the files differ, a node counts with its lower votes and the cluster with its higher total. `two_node` is
-/// ignored, because it gives quorum to both halves.
 extension BridgeSettings {
-    var certainVotes: [UInt32: UInt32] {
-        Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, min(UInt32($0.legacyVotes), $0.totemVotes)) })
-    }
-
-    var majority: UInt32 {
-        let total = max(
+    /// Before any node has been seen.
+    var votes: PresentVotes {
+        let expected = max(
             nodes.reduce(UInt64(clusterConf.quorumDiskVotes)) { $0 + UInt64($1.legacyVotes) },
             UInt64(clusterConf.expectedVotes),
             corosyncConf.nodes.reduce(0) { $0 + UInt64($1.votes) }
         )
-        return UInt32(clamping: total / 2 + 1)
+        return PresentVotes(
+            configured: Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, UInt32($0.legacyVotes)) }),
+            assumed: Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, $0.totemVotes) }),
+            expected: expected
+        )
     }
 }
 
 extension FencingMachine.Rules {
     init(_ settings: BridgeSettings, plan: FencePlan) {
-        self.init(
-            votes: settings.certainVotes,
-            majority: settings.majority,
-            methods: plan.methods.mapValues(\.count),
-            delay: settings.fencingDelay
-        )
+        self.init(votes: settings.votes, methods: plan.methods.mapValues(\.count), delay: settings.fencingDelay)
     }
 }
 

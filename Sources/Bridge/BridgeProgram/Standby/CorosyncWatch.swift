@@ -9,14 +9,17 @@ import UpgradeModel
 /// port shows those.
 final class CorosyncWatch: Sendable {
     struct Answer: Sendable, Equatable {
-        var members: Set<UInt32>
+        /// By member.
+        var votes: [UInt32: UInt32]
         var isQuorate: Bool
+
+        var members: Set<UInt32> { Set(votes.keys) }
 
         /// Reads the output of `corosync-quorumtool -s -i`.
         init?(quorumtool: String) {
             let provider = "quorum.provider (str) = corosync_votequorum"
             guard let state = try? CorosyncState(cmap: provider, quorumtool: quorumtool) else { return nil }
-            members = Set(state.members.map(\.id))
+            votes = Dictionary(state.members.map { ($0.id, $0.votes) }, uniquingKeysWith: min)
             isQuorate = state.quorum?.isQuorate == true
         }
     }

@@ -159,12 +159,14 @@ final class Standby {
 
     func status(of machine: StandbyMachine, at now: Instant) -> StandbyStatus {
         let other = machine.peer(at: now)
+        let needsActiveHost = machine.needsActiveHost(at: now)
         var status = StandbyStatus(
             role: machine.isActive ? .active : .standby,
             host: host.name,
             peer: peer.name,
-            state: machine.isActive ? other?.state ?? .noContact : machine.state
+            state: needsActiveHost ? .noQuorum : machine.isActive ? other?.state ?? .noContact : machine.state
         )
+        status.needsActiveHost = needsActiveHost ? true : nil
         status.isAutomatic = machine.isActive ? other?.canFence ?? false : !methods.isEmpty
         status.isPeerActive = other?.state == .active
         status.awaitsConfirmation = machine.awaitsConfirmation(at: now)
@@ -200,8 +202,7 @@ extension StandbyRules {
     init(_ settings: BridgeSettings, seat: Seat) {
         self.init(
             seat: seat,
-            votes: settings.certainVotes,
-            majority: settings.majority,
+            votes: settings.votes,
             delay: settings.fencingDelay,
             helloPeriod: settings.legacyTimers.hello
         )

@@ -3,10 +3,15 @@ import BridgeStatusAPI
 import Reporting
 
 extension FencingStatus.Node {
+    /// The command with which the administrator states that it is off. `config` is the path of bridge.yaml.
+    func confirmation(config: String) -> String {
+        "`\(Shell.line(["ringbridge", "bridge", "--config", config, "--confirm-fenced", name]))`"
+    }
+
     /// The next step for a node that is not fenced; nil for one that is. `config` is the path of bridge.yaml.
     /// `hearsOthers` says whether the bridge hears a member on any other host.
     func remedy(config: String, hearsOthers: Bool) -> String? {
-        let confirm = "`\(Shell.line(["ringbridge", "bridge", "--config", config, "--confirm-fenced", name]))`"
+        let confirm = confirmation(config: config)
         let byHand = "power \(name) off and run \(confirm)"
         return switch state {
         case .fenced, .confirmed: nil

@@ -25,6 +25,8 @@ extension StandbyStatus {
             """
         case .stillHeard: "check the network and the firewalls between \(host) and \(peer)"
         case .differentFiles: "give both hosts the same files, and restart the standby"
+        case .noQuorum where needsActiveHost == true:
+            "start the nodes that are down; if all are members, compare their votes with those in cluster.conf"
         case .noQuorum:
             """
             if this lasts, start the nodes that are down, and check that \(role == .active ? peer : host) receives \

@@ -70,6 +70,7 @@ extension StatusDocument {
         standby = circumstances.standby
         configVersion = circumstances.configVersion
         isDriven = circumstances.isDriven
+        shiftedVotes = circumstances.shiftedVotes
         services = .notChecked("only `ringbridge status` asks Pacemaker")
         let advice = UpgradeAdvice(self, circumstances)
         problems = advice.problems

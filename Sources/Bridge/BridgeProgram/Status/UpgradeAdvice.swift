@@ -405,6 +405,7 @@ struct UpgradeAdvice {
     private mutating func step(_ missing: [Absence]) -> String {
         if status.isStopping { return "none: the bridge is stopping" }
         let hearsOthers = legacy.union(totem).contains { $0 != status.hostNode }
+        if let remedy = status.returnToQuorum(circumstances, hearsOthers: hearsOthers) { return remedy }
         if let remedy = unfenced.first?.remedy(config: circumstances.config, hearsOthers: hearsOthers) { return remedy }
         if circumstances.isDriven { return Self.stepOfDriver }
         if let problem = problems.first { return "wait, or fix this first: \(problem)" }

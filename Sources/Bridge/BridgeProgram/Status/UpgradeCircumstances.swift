@@ -12,6 +12,7 @@ import Reporting
 import Sides
 import TotemSecurity
 import TotemWire
+import UpgradeModel
 
 /// The inputs of the advice besides the membership: the configuration, and the bridge's observations of the network.
 struct UpgradeCircumstances: Sendable {
@@ -51,6 +52,7 @@ struct UpgradeCircumstances: Sendable {
     var configVersion: UInt32?
     /// Whether `ringbridge upgrade` has started the bridge.
     var isDriven = false
+    var shiftedVotes: ShiftedVotes?
     /// How the former members left.
     var departures: [UInt32: MembershipHistory.LastDeparture] = [:]
     /// How long the bridge has run, in whole seconds.

@@ -1,7 +1,30 @@
 import BridgeStatusAPI
 import Reporting
+import UpgradeModel
 
 extension StatusDocument {
+    /// The next step if a node has failed on which the shifted votes make quorum depend. The commands that return the
+    /// votes come only once that node is known to be off.
+    func returnToQuorum(_ circumstances: UpgradeCircumstances, hearsOthers: Bool) -> String? {
+        guard let shift = shiftedVotes else { return nil }
+        let lost = fencing?.nodes.filter { shift.quorumDependsOn.contains($0.name) } ?? []
+        guard let node = lost.first(where: { !$0.isFenced }) ?? lost.first else { return nil }
+        let apply = "`\(Shell.line(["ringbridge", "upgrade", "apply", "--confirm-fenced", node.name]))`"
+        guard node.isFenced else {
+            let confirmation = circumstances.isDriven ? apply : node.confirmation(config: circumstances.config)
+            return (hearsOthers ? "" : "check the network of the bridge's host first; ")
+                + ShiftedVotes.silence(of: node.name, confirmation: confirmation)
+        }
+        guard !circumstances.isDriven else { return "keep \(node.name) off, and run \(apply) to restore quorum" }
+        let commands = shift.nodes.filter { $0.votes < $0.configuredVotes && $0.name != node.name }.map { lowered in
+            legacy.natives.contains { $0.name == lowered.name }
+                ? "on \(lowered.name), run `cman_tool votes -v \(lowered.configuredVotes)`"
+                : "on \(lowered.name), set `quorum_votes: \(lowered.configuredVotes)` in its own `node` section of "
+                    + "corosync.conf, and run `corosync-cfgtool -R`"
+        }
+        return commands.isEmpty ? nil : "\(node.name) is off, so restore quorum: \(commands.joined(separator: "; "))"
+    }
+
     /// The problem if two sides with the same members count or need different votes. The next failure could then leave
     /// only one of them quorate, or a partition both.
     func voteDifference(_ circumstances: UpgradeCircumstances) -> String? {

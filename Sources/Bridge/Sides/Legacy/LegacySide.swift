@@ -33,6 +33,7 @@ struct LegacySide: EngineSide {
     var deadlock = ElectionDeadlock()
     var rivalry = MasterRivalry()
     var rollCall = RollCall()
+    var staleVotes = StaleVotes()
     var tally = LegacyTally()
     var linkTest: LinkTest?
     var linkVerdict = LinkVerdict()
@@ -167,6 +168,7 @@ struct LegacySide: EngineSide {
         if !announcements.orders.isEmpty { reportAnnouncements() }
         removeEndedProxies(at: now)
         reportChanges(at: now)
+        if staleVotes.hasVictim { dropStaleProxies(at: now) }
         askForHellos(at: now, into: &effects)
         reportOwnQuorum(at: now)
         reportRivalMasters(at: now)
@@ -494,7 +496,9 @@ struct LegacySide: EngineSide {
             prober.forget(id)
             rollCall.forget(id)
             observer.forget(id)
-            reports.append(.memberDown(id, departures[id] ?? observer.departures[id] ?? .died))
+            let departure = departures[id] ?? observer.departures[id] ?? .died
+            if departure == .died || departure == .killed { staleVotes.hasVictim = true }
+            reports.append(.memberDown(id, departure))
         }
         for id in now.keys.sorted() {
             guard let member = now[id] else { continue }

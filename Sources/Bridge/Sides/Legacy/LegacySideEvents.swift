@@ -41,6 +41,7 @@ extension LegacySide {
             isStale = true
             invitation.isOpen = true
             farewells.transitionEnded = now
+            if isAuthority { staleVotes.hasVictim = false }
             rivalry.end()
             // Members ignore the question during a transition.
             for sender in continuity.keys { continuity[sender]?.enquiry? = (0, now) }

@@ -6,6 +6,7 @@ import CmanWire
 import EngineKit
 import Sides
 import TotemNode
+import UpgradeModel
 import VirtualNetworking
 import WireFormat
 
@@ -78,7 +79,7 @@ package final class BridgeHost: SimulatedHost {
 
     /// Starts a process of a bridge that neither fences nor has a standby.
     package func start(seed: UInt64) {
-        let fencing = FencingMachine(.init(votes: [:], majority: 1, methods: [:], delay: .zero))
+        let fencing = FencingMachine(.init(votes: .init(configured: [:]), methods: [:], delay: .zero))
         start(seed: seed, fencing: fencing, standby: nil, hostNode: nil)
     }
 

@@ -5,6 +5,7 @@ import CmanNode
 import EngineKit
 import Sides
 import TotemNode
+import UpgradeModel
 import VirtualNetworking
 import WireFormat
 
@@ -60,10 +61,9 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
         let now = cluster.network.now
         let configuration = proxies.configuration
         let votes = Dictionary(uniqueKeysWithValues: configuration.nodes.map { ($0.id, UInt32(1)) })
-        let majority = UInt32(votes.count / 2 + 1)
         let hello = configuration.legacy.timers.hello
         let delay = max(hello * 3, (configuration.totem.timers.token + configuration.totem.timers.consensus) * 2)
-        var rules = StandbyRules(seat: seat, votes: votes, majority: majority, delay: delay, helloPeriod: hello)
+        var rules = StandbyRules(seat: seat, votes: .init(configured: votes), delay: delay, helloPeriod: hello)
         rules.delayAfterRing = hello * 3
         rules.peerNode = cluster.shape.node(of: seat.other)
         rules.methods = cluster.canStandbyFence ? 1 : 0
@@ -74,7 +74,7 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
             } ?? StandbyMachine(rules, session: session, at: now)
         _ = store(standby.tenure)
         let fencing = FencingMachine(
-            .init(votes: votes, majority: majority, methods: votes.mapValues { _ in 1 }, delay: delay),
+            .init(votes: .init(configured: votes), methods: votes.mapValues { _ in 1 }, delay: delay),
             records: records
         )
         cluster.network.bringUp(number)
@@ -150,7 +150,8 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
             nextKnetPing = now + cluster.ringTimers.token / 4
             for node in cluster.pingers(of: proxies.number) { proxies.notePing(from: node) }
         }
-        let surroundings = Surroundings(ring: ring?.members, lastHeard: proxies.lastHeard, hasLink: PerSide(both: true))
+        var surroundings = Surroundings(ring: ring?.members, lastHeard: proxies.lastHeard, hasLink: PerSide(both: true))
+        surroundings.ringVotes = hostNode.map { cluster.ringVotes(of: Int($0) - 1) } ?? [:]
         var attempt: FencingMachine.Attempt?
         proxies.decide { machine, now, effects in
             if let result = nodeFenceResult.take() { machine.fencing.finish(succeeded: result, at: now) }

@@ -1,5 +1,6 @@
 import BridgeStandby
 import Bridging
+import ClusterServices
 import CmanNode
 import EngineKit
 import Sides
@@ -44,6 +45,10 @@ final class PairedCluster {
     /// With a fixed latency, a fenced machine stays off.
     var fenceLatency: Interval?
     private lazy var pacemaker = SimulatedPacemaker(in: self)
+    /// Nil unless the kernels fence each other.
+    var fenced: SimulatedFenced?
+    /// The machines for which a fence was requested.
+    private(set) var victims: Set<Int> = []
     private var deadDevices: Set<Int> = []
     /// How many faults block each pair of hosts.
     private var brokenLinks: [[Int]: Int] = [:]
@@ -124,6 +129,11 @@ final class PairedCluster {
         return (Set(program.members(of: engine)), program.quorum(of: engine)?.isQuorate == true)
     }
 
+    func ringVotes(of machine: Int) -> [UInt32: UInt32] {
+        guard let members = ring(of: machine)?.members else { return [:] }
+        return nodes.totemHosts[machine].engine?.quorum?.votes.filter { members.contains($0.key) } ?? [:]
+    }
+
     /// The cman of `machine`, while it is a member.
     func kernel(of machine: Int) -> CmanNode? {
         nodes.legacyHosts[machine].engine.flatMap { $0.members.isEmpty ? nil : $0 }
@@ -178,7 +188,13 @@ final class PairedCluster {
     }
 
     private func runOneSecond() {
-        run(for: .seconds(1))
+        let samples = fenced == nil ? 1 : SimulatedFenced.samplesPerSecond
+        for _ in 0..<samples {
+            run(for: .seconds(1) / samples)
+            for (fencer, victim) in fenced?.requests(in: self) ?? [] {
+                fence(victim, by: "fenced on machine \(fencer)") { _ in }
+            }
+        }
         partitions.sample(nodes)
         harm.sample(self)
         if waitsForFence { pacemaker.schedule() }
@@ -211,6 +227,7 @@ final class PairedCluster {
     /// The host may be up again before the device answers, and a broken device may cut the power all the same.
     func fence(_ machine: Int, by fencer: String, report: @escaping (Bool) -> Void) {
         let works = network.now >= fenceDevicesReturn && !deadDevices.contains(machine)
+        victims.insert(machine)
         if works { log.append("\(network.now.seconds) machine \(machine): is fenced by \(fencer)") }
         let cut = fenceLatency ?? random.interval(upTo: .seconds(5))
         if works || fenceLatency == nil && random.chance(0.2) {
@@ -237,6 +254,10 @@ final class PairedCluster {
                 after(time) { $0.network.resume(host) }
             }
         case .suffer(let fault, let machine, let time): inflict(fault, on: machine, for: time)
+        case .split(let machines):
+            let inside = machines.flatMap(hosts)
+            let outside = shape.machines.filter { !machines.contains($0) }.flatMap(hosts)
+            block(inside.flatMap { one in outside.flatMap { [[one, $0], [$0, one]] } }, for: nil)
         case .breakFenceDevices(let time): fenceDevicesReturn = network.now + time
         case .traffic(let time):
             var script = Script<BridgedCommand>()

@@ -1,3 +1,4 @@
+import ClusterServices
 import EngineKit
 import VirtualNetworking
 
@@ -45,6 +46,9 @@ final class SimulatedPacemaker {
             for peer in present.subtracting(daemon.peers) { daemon.history[peer] = nil }
             daemon.peers = present
             daemons[machine] = daemon
+            // Pacemaker hears of a new ring only once votequorum has counted it.
+            let counted = cluster.nodes.totemHosts[machine].engine?.quorum?.totalVotes
+            guard counted == cluster.ringVotes(of: machine).values.reduce(0, +) else { continue }
             guard ring.isQuorate, machine == present.min() else { continue }
             for peer in daemon.lost.sorted() {
                 if daemon.history[peer] == nil {

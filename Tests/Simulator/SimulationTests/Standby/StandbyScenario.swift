@@ -7,6 +7,8 @@ import VirtualNetworking
 /// What happens to a pair of bridges, besides the faults of whole machines.
 enum StandbyCommand: Sendable, Hashable, CustomStringConvertible {
     case handOver
+    /// These machines lose contact with all others for good.
+    case split([Int])
     case kill(Seat, for: Interval)
     case pause(Seat, for: Interval)
     case breakFenceDevices(for: Interval)
@@ -17,6 +19,7 @@ enum StandbyCommand: Sendable, Hashable, CustomStringConvertible {
 
     var description: String {
         switch self {
+        case .split(let machines): "machines \(machines) are split off"
         case .handOver: "the active bridge hands over"
         case .kill(let seat, let time): "the \(seat) bridge is killed, and starts after \(time)"
         case .pause(let seat, let time): "the \(seat) bridge is paused for \(time)"
