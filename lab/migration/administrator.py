@@ -84,6 +84,8 @@ class Administrator:
             options.append("--bridge-host=root@bridge")
         elif site.case.is_bridged:
             options += [f"--spare-address={shape.legacy_address(host)}" for host in SPARE_HOSTS]
+        if site.case.vote_fault:
+            options.append(f"--order={','.join(map(shape.name, shape.members))}")
         if site.case.gets_quorum_device:
             options.append(f"--qdevice={public_address(WORKSTATION)}")
         expect(self.call("plan", *options), method="bridge" if site.case.is_bridged else "cutover")
@@ -129,7 +131,8 @@ class Administrator:
     def note_versions(self) -> None:
         """All disks, ccsd and cman of the old cluster should have one version of cluster.conf."""
         site = self.site
-        nodes = [node for node in site.side(upgraded=False) if site.shell(node, "chkconfig cman").code == 0]
+        running = [node for node in site.side(upgraded=False) if node.host.is_on]
+        nodes = [node for node in running if site.shell(node, "chkconfig cman").code == 0]
         site.journal.record("versions", nodes={node.number: self._versions(node) for node in nodes})
 
     def _versions(self, node: Server) -> dict[str, str]:

@@ -29,6 +29,24 @@ class Course(StrEnum):
     LOST_BRIDGE = "lost-bridge"
 
 
+class VoteFault(StrEnum):
+    """docs/internals/migration-cluster.md describes each."""
+
+    CLOSED_GATE = "closed-gate"
+    LATE_FENCE = "late-fence"
+    TAKEOVER = "takeover"
+    SPLIT = "split"
+    LATER_SPLIT = "later-split"
+    NO_BRIDGE = "no-bridge"
+    LATER_NO_BRIDGE = "later-no-bridge"
+    LOST_VOTE = "lost-vote"
+
+    @property
+    def nodes(self) -> int:
+        """The smallest cluster that has its state."""
+        return {VoteFault.SPLIT: 5, VoteFault.LATER_SPLIT: 5, VoteFault.LOST_VOTE: 4}.get(self, 3)
+
+
 @dataclass(frozen=True)
 class Case:
     """One run."""
@@ -42,6 +60,8 @@ class Case:
     """The ring and its proxies also use the public network."""
     has_heavy_node: bool = False
     """node1 has two votes."""
+    vote_fault: VoteFault | None = None
+    """It replaces the course after the plan."""
     gets_quorum_device: bool = False
     tests_failover: bool = False
     has_storage: bool = False
@@ -56,7 +76,7 @@ class Case:
     def __str__(self) -> str:
         mistakes = {"first": self.first_mistake, "last": self.last_mistake}
         return (
-            f"{self.nodes} nodes of {self.generation}, {self.course}"
+            f"{self.nodes} nodes of {self.generation}, {self.vote_fault or self.course}"
             + ", with a host for the bridge" * self.has_bridge_host
             + ", with a second link" * self.has_second_link
             + ", with two votes for node1" * self.has_heavy_node
@@ -113,6 +133,7 @@ CASES = {
     "kernel-cutover-rollback": Case(Generation.RHEL4, 2, Course.ROLLBACK),
     "rhel5-killed-publisher": Case(Generation.RHEL5, 3, Course.KILLED_PUBLISHER),
     "cutover-hung-node": Case(Generation.RHEL6, 2, Course.HUNG_NODE),
+    **{f"votes-{fault}": Case(Generation.RHEL4, fault.nodes, Course.UPGRADE, vote_fault=fault) for fault in VoteFault},
     "one-node": Case(Generation.RHEL6, 1, Course.UPGRADE),
     "rhel6-votes": Case(Generation.RHEL6, 3, Course.UPGRADE, has_heavy_node=True),
     "cutover-quorum-device": Case(Generation.RHEL6, 2, Course.UPGRADE, gets_quorum_device=True),

@@ -10,7 +10,7 @@ from lab.cluster.waiting import wait_until
 from lab.driver.command import Line
 from lab.driver.server import Server
 from lab.harness import LaboratoryError
-from lab.migration import failover, handover_faults, publication_faults
+from lab.migration import failover, handover_faults, publication_faults, vote_faults
 from lab.migration.administrator import IMPATIENT, Administrator, Reaction, Stuck, expect, stop_at
 from lab.migration.bridge_faults import BridgeFaults, note_votes
 from lab.migration.cases import Course
@@ -32,6 +32,9 @@ def follow(administrator: Administrator) -> None:
     if not administrator.await_services(START_TIME):
         raise LaboratoryError("the old cluster does not start its services")
     administrator.plan()
+    if fault := administrator.site.case.vote_fault:
+        vote_faults.follow(administrator, fault)
+        return
     faults = BridgeFaults(administrator.site) if course is Course.LOST_BRIDGE else None
     react = faults.react if faults else None
     first_node, handovers = _stages(administrator, react)

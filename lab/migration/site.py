@@ -59,6 +59,8 @@ class Site(Cluster):
         self.manager = ResourceManager(self.domain, self._run_agents)
         self.intercept: Callable[[Server, list[str]], None] = lambda *_: None
         """Gets each call of a hook or a stand-in before it is served."""
+        self.switch_delay = 0
+        """How many seconds the power switch takes for its next request."""
         self._ccsds: dict[str, Ccsd] = {}
         self._hooks: Requests | None = None
         self._files: dict[int, str] = {}
@@ -238,6 +240,11 @@ class Site(Cluster):
         if action == "stop":
             self.journal.record("stopped", service=service.get("name"), host=cman.host.name)
         return has_succeeded
+
+    def _fence(self, sender: str, target: str, reboots: bool) -> None:
+        delay, self.switch_delay = self.switch_delay, 0
+        time.sleep(delay)
+        super()._fence(sender, target, reboots)
 
     def _repeat(self, task: Callable[[], None]) -> None:
         while self.workstation.host.is_on:

@@ -1,6 +1,7 @@
 import CmanTools
 import TestSupport
 import Testing
+import UpgradeModel
 
 @testable import ModelClusters
 @testable import UpgradeDriver
@@ -75,6 +76,95 @@ import Testing
         #expect(!cluster.needsBridge)
     }
 
+    /// The hook or Pacemaker fails after that step.
+    @Test(arguments: [UpgradeStep.begin, .relocate, .shiftVotes])
+    func aClosedGateLeavesTheVotesAlone(step: UpgradeStep) throws {
+        let cluster = cluster([1, 1, 1])
+        cluster.hooks.insert(.healthy)
+        _ = try cluster.driver().apply()
+        var hasShifted = false
+        cluster.onEntry = { [unowned cluster] in
+            hasShifted = hasShifted || $0.step == .shiftVotes
+            guard $0.step == step, $0.state == .done else { return }
+            if step == .begin { cluster.failingHooks = [.healthy] } else { cluster["n1"].units.remove(.pacemaker) }
+        }
+        #expect(try cluster.driver().apply().outcome == .failed)
+        #expect(hasShifted == (step == .shiftVotes))
+        #expect(cluster.nodes.map(\.votes) == [1, 1, 1])
+        #expect(try cluster.driver().status(isRunning: false).shiftedVotes == nil)
+        (cluster.onEntry, cluster.failingHooks) = ({ _ in }, [])
+        cluster["n1"].units.insert(.pacemaker)
+        #expect(try cluster.end(rollsBack: false).outcome == .finished)
+    }
+
+    /// The driver is killed once the second node may leave.
+    private func justShifted() throws -> TwoSidedCluster {
+        let cluster = cluster([1, 1, 1])
+        _ = try cluster.driver().apply()
+        cluster.onEntry = { [unowned cluster] in if $0.step == .shiftVotes, $0.state == .done { cluster.life = 0 } }
+        _ = try? cluster.driver().apply()
+        (cluster.onEntry, cluster.life) = ({ _ in }, .max)
+        try #require(cluster.nodes.map(\.votes) == [0, 1, 2])
+        return cluster
+    }
+
+    @Test func aShiftStaysIfItsNodeHasDied() throws {
+        let cluster = try justShifted()
+        cluster["n2"].isOn = false
+        cluster.onChange = { [unowned cluster] in #expect(cluster.oldSide.isQuorate) }
+        #expect(try cluster.driver().apply().outcome == .failed)
+        #expect(cluster["n3"].votes == 2)
+    }
+
+    @Test func theAdviceForASilentNodeRestoresQuorumAndHolds() throws {
+        let cluster = try justShifted()
+        let healthy = try cluster.driver().status(isRunning: false).text { "\($0)" }
+        #expect(healthy.contains("n1 has 0 instead of 1 and n3 has 2 instead of 1; quorum depends on n3"))
+        cluster["n3"].isOn = false
+        let advice = try cluster.driver().status(isRunning: false).next
+        #expect(advice.contains("switch it off, and only then run `ringbridge upgrade apply --confirm-fenced n3`"))
+        let version = cluster.oldSide.version
+        let outcome = try cluster.driver(fenced: "n3").apply()
+        #expect(outcome.reason == .alone, "\(outcome.text)")
+        #expect(cluster.oldSide.isQuorate)
+        #expect(cluster.oldSide.version == version)
+    }
+
+    @Test(arguments: [[1, 1, 1], [1, 1, 1, 1, 1]], [false, true])
+    func aRollbackNeedsNoBridge(votes: [Int], isHandedOver: Bool) throws {
+        let cluster = cluster(votes)
+        for _ in 0..<(votes.count + 1) / 2 { _ = try cluster.driver { $0.limit = 1 }.apply() }
+        if isHandedOver { try cluster.handOverAll() }
+        cluster.bridges = []
+        let outcome = try cluster.driver().rollBack(nil)
+        #expect(outcome.exitStatus == 0, "\(outcome.text)")
+        #expect(cluster.active(onNew: false) == all)
+        #expect(cluster.hasOriginalVotes)
+    }
+
+    @Test func aFencedNodesExtraVoteIsGivenToNobodyElse() throws {
+        let cluster = cluster([1, 1, 1, 1])
+        for _ in 0..<2 { _ = try cluster.driver { $0.limit = 1 }.apply() }
+        try cluster.handOverAll()
+        try #require(cluster.nodes.map(\.votes) == [1, 2, 1, 1])
+        cluster["n2"].isOn = false
+        _ = try cluster.driver(fenced: "n2").apply()
+        cluster.onChange = { [unowned cluster] in
+            #expect(cluster["n2"].storedVotes != 2 || cluster["n4"].votes == 1)
+        }
+        let outcome = try cluster.driver().rollBack(nil)
+        #expect(outcome.exitStatus == 0, "\(outcome.text)")
+        #expect(cluster.hasOriginalVotes)
+    }
+
+    @Test func planNamesAServiceThatNeedsTheBridgeOnlyInAHold() throws {
+        let votes = try #require(VotePlan(votes: [1, 1, 1], positions: [2, 3]))
+        let services = [CmanPlan.Service(name: "service:archive", group: "archive")]
+        let tied = votes.dependence(of: .init(services, position: 3), order: ["n1", "n2", "n3"])
+        #expect(tied?.hasPrefix("service:archive: quorum only through the bridge after the upgrade of n2") == true)
+        #expect(votes.dependence(of: .init(services, position: 2), order: ["n1", "n2", "n3"]) == nil)
+    }
+
     @Test func noVoteIsGivenAfterACommandWithoutEffect() throws {
         let cluster = try beforeHandover()
         cluster.interceptor = { _, request in if case .change(.shell(.setVotes)) = request { .done } else { nil } }
@@ -111,6 +201,16 @@ extension TwoSidedCluster {
     fileprivate var hasOriginalVotes: Bool {
         nodes.allSatisfy { $0.votes == $0.configuredVotes && $0.storedVotes ?? $0.votes == $0.votes }
             && [oldSide.quorum, ringQuorum].allSatisfy { $0 == configuredVotes / 2 + 1 }
+    }
+
+    /// The driver is killed before the next node's upgrade begins.
+    fileprivate func handOverAll() throws {
+        onEntry = { [unowned self] in
+            if $0.step == .shiftVotes, $0.state == .done, active(onNew: false).isEmpty { life = 0 }
+        }
+        _ = try? driver().apply()
+        (onEntry, life) = ({ _ in }, .max)
+        try #require(active(onNew: true).count == Self.services.count)
     }
 
     fileprivate func end(rollsBack: Bool) throws -> DriverOutcome {

@@ -57,9 +57,9 @@ import UpgradeDriver
 
     @Test(
         arguments: [
-            ([1, 1, 1, 1], [2, 2], nil), ([1, 1, 1, 1], [1, 2], "upgrade of b,"),
-            ([1, 1, 1, 1], [2, 4], "upgrade of c,"),
-            ([1, 1, 2, 1], [2], "upgrade of c,"),
+            ([1, 1, 1, 1], [2, 2], nil), ([1, 1, 1, 1], [1, 2], "during the upgrade of b and after that of a,"),
+            ([1, 1, 1, 1], [2, 4], "during the upgrade of c and after that of b and c,"),
+            ([1, 1, 2, 1], [2], "during the upgrade of c and after that of b,"),
         ] as [([Int], [Int], String?)]
     )
     func aLayoutThatNeedsTheBridgeIsNamed(votes: [Int], positions: [Int], text: String?) throws {

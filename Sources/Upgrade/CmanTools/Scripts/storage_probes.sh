@@ -23,6 +23,7 @@ resolve() {
     done
 }
 
+# shellcheck disable=SC2034 # service_facts.sh reads the options.
 note_mount() {
     case $2 in "$path" | "$path"'\040(deleted)') device=$1 mount_options=$4 ;; esac
     return 1

@@ -2,6 +2,7 @@
 package struct BridgeReport: Codable, Sendable {
     /// False for the standby, which does not know the cluster.
     package var isActive = true
+    /// Whether the bridges could swap roles.
     package var isStandbyReady = false
     /// The ids of the nodes whose proxy is a member, and of those that have one in any phase.
     package var bridged: Set<UInt32> = []

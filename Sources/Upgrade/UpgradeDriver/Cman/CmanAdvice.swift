@@ -1,4 +1,5 @@
 import Reporting
+import UpgradeModel
 
 extension CmanMethod: MethodAdvice {
     var nextTask: String {
@@ -70,8 +71,13 @@ extension CmanMethod: MethodAdvice {
         let silent = (state.isPastPointOfNoReturn ? [] : state.oldNodes + state.newNodes).filter { node in
             obstacles.contains { $0.isOf(.unreachable) && $0.node == node.name }
         }
+        let indispensable = shiftedVotes(in: snapshot)?.quorumDependsOn ?? []
         let lines = silent.map { node in
             let name = Shell.word(node.name)
+            guard !indispensable.contains(node.name) else {
+                let command = "`ringbridge upgrade apply --confirm-fenced \(name)`, which restores quorum"
+                return "The votes are shifted, so \(ShiftedVotes.silence(of: node.name, confirmation: command))."
+            }
             let canFence = state.newNodes.contains { !silent.contains($0) }
             return "If \(node.name) is lost, \(canFence ? "run `ringbridge upgrade apply --fence \(name)`, or " : "")"
                 + "switch it off and run `ringbridge upgrade apply --confirm-fenced \(name)`. Keep it off."
@@ -104,6 +110,9 @@ extension CmanMethod: MethodAdvice {
         if !driver.untried.isEmpty {
             let names = Phrase.list(driver.untried)
             outcome.notes.append("Not checked: whether clients can use \(names). \(noRequest)")
+        }
+        if let shift = shiftedVotes(in: nil), !shift.quorumDependsOn.isEmpty {
+            outcome.notes.append("The votes stay shifted until the next command: \(shift.summary).")
         }
         if outcome.outcome == .upgraded { outcome.notes += failoverResults + unprovenPlacements }
     }

@@ -61,10 +61,16 @@ extension GateEvaluation {
         return try faults + devices.intrusions()
     }
 
+    /// Whether a rollback has a ring without a bridge, which runs nothing and so needs no quorum.
+    var isRingExpendable: Bool {
+        get throws { try gate.isForRollback && sides.isUnbridged && sides.state.journal.released.isEmpty }
+    }
+
     /// A failed resource may be the reason for a rollback. After the loss of an old node, the visited one may have the
     /// vote that the ring lacks.
-    func newSideFaults() throws -> [Obstacle] {
-        let awaitsVote = try sides.state.hasLostOldNode && [.system, .corosync].contains(gate.name)
+    func newSideFaults(isReturning: Bool = false) throws -> [Obstacle] {
+        let isExcused = try isRingExpendable || isReturning && sides.isUnbridged
+        let awaitsVote = try isExcused || sides.state.hasLostOldNode && [.system, .corosync].contains(gate.name)
         return try sides.pacemakerHealth(of: newSide).filter {
             !$0.isOf(problem: .pacemakerFailure) && !(awaitsVote && $0.isOf(problem: .noQuorum))
         }

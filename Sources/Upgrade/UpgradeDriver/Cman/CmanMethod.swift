@@ -159,15 +159,9 @@ final class CmanMethod: MethodProcedure {
         }
         try shiftVotes()
         for id in steps().map(\.id) {
-            try driver.run(steps().filter { $0.id == id })
+            try runWithTheirVotes(steps().filter { $0.id == id })
             if state.awaitsVoteShift { try shiftVotes() }
         }
-    }
-
-    /// Also returns the votes that an old node has lost in a reboot.
-    private func shiftVotes() throws {
-        guard state.hasShiftedVotes || state.awaitsVoteShift else { return }
-        if let step = state.shiftingVotes(seen: sides(of: driver.surveyCluster())) { try driver.run([step]) }
     }
 
     // MARK: The end

@@ -10,14 +10,16 @@ extension CmanSnapshot {
     private static let namingTime = 30.0
 
     /// Without a bridge, a node lowers the quorum when it leaves.
-    func margin(without node: UpgradePlan.Node) -> [Obstacle] {
+    func margin(without node: UpgradePlan.Node, onRing: Bool = true) -> [Obstacle] {
         guard state.plan.method == .bridge else { return [] }
         let votes = state.cman[node].votes
-        let loss = Obstacle(Problem(.noMargin, "would lose quorum without \(node.name): bring all other nodes back"))
+        let remedy = isUnbridged && !state.newNodes.isEmpty ? "start the bridge" : "bring all other nodes back"
+        let loss = Obstacle(Problem(.noMargin, "would lose quorum without \(node.name): \(remedy)"))
         let old = obstacles(on: state.oldNodes.filter { $0 != node }) { report in
             guard let cman = report.membership, cman.members[node.name] != nil else { return [] }
             return cman.votes - cman.votesByID[node.id, default: votes] < cman.quorum ? [loss] : []
         }
+        guard onRing else { return old }
         return old
             + cluster.obstacles(on: state.newNodes.filter { $0 != node }) { _, report in
                 if let reason = report.observed.corosync.reason { return [.unknown("corosync", because: reason)] }

@@ -123,7 +123,7 @@ extension Driver {
     /// For `plan`: why the services of a cman cluster could not be moved now, including what has been waived.
     package func cmanObstacles() -> [Obstacle] {
         guard let sides = surveyCluster().cman else { return [] }
-        let faults = sides.cmanHealth(of: plan.nodes) + plan.nodes.flatMap(sides.margin)
+        let faults = sides.cmanHealth(of: plan.nodes) + plan.nodes.flatMap { sides.margin(without: $0) }
         guard faults.isEmpty else { return faults }
         return HandoverChecks(snapshot: sides, site: site, services: sides.state.oldServices).disagreements()
             + StorageChecks(snapshot: sides, site: site).lag(of: sides.state.cman.replicas, on: plan.nodes)

@@ -109,8 +109,8 @@ extension CmanSnapshot {
     func projection(hooks: Set<Hook>) -> [Step] {
         var state = state
         var result: [Step] = []
-        func shiftVotes() {
-            guard state.awaitsVoteShift, let step = state.shiftingVotes() else { return }
+        func shiftVotes(for next: Step? = nil) {
+            guard let step = state.shiftingVotes(for: next) else { return }
             result.append(step)
             state.progress.add(step.entry(.done, at: 0))
         }
@@ -120,6 +120,7 @@ extension CmanSnapshot {
             for id in state.steps(of: phase, hooks: hooks).map(\.id) {
                 let step = state.steps(of: phase, hooks: hooks).first { $0.id == id }
                 guard let step, !state.progress.isComplete(step) else { continue }
+                if id == .stop { shiftVotes(for: step) }
                 result.append(step)
                 if !step.actions.isEmpty { state.progress.add(step.entry(.started, at: 0)) }
                 var entry = step.entry(.done, at: 0)

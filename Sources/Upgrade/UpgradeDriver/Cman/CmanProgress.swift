@@ -52,9 +52,9 @@ struct CmanProgress: Sendable {
     private(set) var joiningNode: String?
     /// The nodes that the administrator has switched off.
     private(set) var fencedNodes: Set<String> = []
-    /// The result of the last complete `shift-votes`, and whether another has begun.
+    /// The result of the last complete `shift-votes`, and the aim of another that has begun.
     private(set) var votes: [Int]?
-    private(set) var isShiftingVotes = false
+    private(set) var pendingVotes: [Int]?
     /// The publication that has begun, and not ended.
     private var openPublication: UpgradeStep?
     private var observedVersion: Int?
@@ -83,7 +83,7 @@ struct CmanProgress: Sendable {
     mutating func add(_ entry: JournalEntry) {
         failover.add(entry)
         if entry.step == .shiftVotes {
-            isShiftingVotes = entry.state != .done
+            pendingVotes = entry.state == .done ? nil : entry.votes
             if entry.state == .done { votes = entry.votes }
         }
         if let version = entry.configVersion {

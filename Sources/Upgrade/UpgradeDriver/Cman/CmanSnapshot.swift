@@ -54,6 +54,8 @@ struct CmanSnapshot {
 
     var activeBridges: [String: BridgeReport] { survey.bridges.filter(\.value.isActive) }
 
+    var isUnbridged: Bool { state.plan.method == .bridge && activeBridges.isEmpty }
+
     func holds(_ condition: CmanCondition) -> Bool {
         switch condition {
         case .runs(let service, let node): oldOwner(of: service) == node

@@ -23,7 +23,11 @@ extension CmanMethod {
             try driver.run([state.loweringQuorum])
             return hold
         }
-        return nil
+        // The return of the votes gives fenced its quorum, too.
+        guard let hold, state.awaitsVoteShift else { return nil }
+        try shiftVotes()
+        let sides = sides(of: driver.surveyCluster())
+        return sides.survey.cman.values.contains { $0.membership?.isQuorate == true } ? hold : nil
     }
 
     /// Returns a hold if the return of the quorum may switch the node on.

@@ -35,6 +35,9 @@ extension Check {
 
     static let newSideHealthy = othersHealthy.variant { try $0.newSideFaults() }
 
+    /// Pacemaker stops services without quorum, so their return needs no bridge.
+    static let newSideInReturn = othersHealthy.variant { try $0.newSideFaults(isReturning: true) }
+
     static let newSideFences = fencing.variant { try $0.fenceFaultsOfNewSide() }
 
     static let servicesRunOnEitherSide = servicesRun.variant { try $0.outagesOnEitherSide() }
@@ -53,11 +56,17 @@ extension Check {
         "votes",
         requires: "both sides count the planned votes for each node",
         remedy: "Start the bridge, and repeat the command"
-    ) { try $0.sides.wrongVotes(!=) + $0.sides.raisedQuorums() }
+    )
 
-    static let votesKnown = votesAsDue.variant { try $0.sides.wrongVotes { _, _ in false } }
+    static let votesKnown = votesAsDue.variant {
+        try $0.sides.wrongVotes(beside: $0.sides.state.settledVotes) { _, _ in false }
+    }
 
-    static let votesGivenUp = votesAsDue.variant { try $0.sides.wrongVotes(>) }
+    static func votes(atMost due: [Int]) -> Check { votesAsDue.variant { try $0.sides.wrongVotes(beside: due, >) } }
+
+    static func votes(exactly due: [Int]) -> Check {
+        votesAsDue.variant { try $0.sides.wrongVotes(beside: due, !=) + $0.sides.raisedQuorums() }
+    }
 
     static let quorumDisk = Check(
         "quorum-disk",
@@ -131,13 +140,15 @@ extension Check {
         try $0.vetoes(ofRollback: $0.ask(.healthy, about: $0.hookSubjects))
     }
 
-    static let marginOfBothSides = quorumMargin.variant { try $0.sides.margin(without: $0.node) }
+    static let marginOfBothSides = quorumMargin.variant {
+        try $0.sides.margin(without: $0.node, onRing: !$0.isRingExpendable)
+    }
 
     static let bridgeSpared = Check(
         "bridge-spared",
         requires: "the node does not have the only bridge",
         remedy: "Start the standby bridge"
-    ) { try $0.sides.bridgeDependence(on: $0.node) }
+    ) { try $0.isRingExpendable ? [] : $0.sides.bridgeDependence(on: $0.node) }
 
     static let servicesRelocated = resourcesMoved.variant { try $0.sides.remainingServices(on: $0.node) }
 

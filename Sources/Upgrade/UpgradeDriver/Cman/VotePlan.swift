@@ -38,10 +38,29 @@ package struct VotePlan: Codable, Sendable {
     package func exposure(ofHandoverAt position: Int) -> [Int] {
         configured.indices.filter { index in
             let votes = votes(whileUpgrading: index)
-            let side = index < position ? votes[(index + 1)...] : votes[..<index]
-            return !side.isEmpty && side.reduce(0, +) < quorum
+            return lacksQuorum(index < position ? votes[(index + 1)...] : votes[..<index])
         }
     }
+
+    /// The same for the holds after these nodes.
+    package func exposureInHolds(ofHandoverAt position: Int) -> [Int] {
+        configured.indices.dropLast().filter { index in
+            let count = index + 1
+            let later = count < turn ? favouringOld(from: count, ring: count) : favouringNew(ring: count)
+            let earlier = count == turn ? favouringOld(from: count, ring: count) : later
+            return count == position && lacksQuorum(earlier[count...])
+                || lacksQuorum(count < position ? later[count...] : later[..<count])
+        }
+    }
+
+    /// The votes while a node leaves cman, and while it is away or its handovers are pending.
+    package var shifts: [(position: Int, votes: [Int])] {
+        (0..<turn).flatMap { position in
+            [position, position + 1].map { (position, favouringOld(from: position + 1, ring: $0)) }
+        }.filter { $0.votes != configured }
+    }
+
+    private func lacksQuorum(_ side: ArraySlice<Int>) -> Bool { !side.isEmpty && side.reduce(0, +) < quorum }
 
     /// The last node gets what the nodes from `first` on lack. The first `ring` nodes give up enough that the quorum
     /// stays a majority of all votes.
@@ -68,21 +87,44 @@ package struct VotePlan: Codable, Sendable {
 }
 
 extension CmanState {
-    /// The votes that the nodes should have now, in the order of the upgrade.
-    var dueVotes: [Int]? {
-        guard let votes = cman.votes else { return nil }
+    /// The votes that the nodes should have now, or for `step`, in the order of the upgrade. The journal speaks for the
+    /// nodes unless `sides` does.
+    func dueVotes(seen sides: CmanSnapshot? = nil, for step: Step? = nil) -> [Int]? {
+        guard let votes = cman.votes, let settled = settledVotes else { return nil }
+        var due = plannedVotes(votes, seen: sides, for: step)
+        // A fenced node boots with the votes of its corosync.conf, so nobody else may get its extra ones.
+        for (position, node) in plan.nodes.enumerated()
+        where journal.fencedNodes.contains(node.name) && progress.upgraded.contains(node.name) {
+            let stored = max(settled[position], journal.pendingVotes?[position] ?? 0)
+            guard stored > max(due[position], votes.configured[position]), let last = due.indices.last else { continue }
+            due[position] = stored
+            let excess = max(0, due.reduce(0, +) - (2 * votes.quorum - 1))
+            due[last] = max(due[last] - excess, min(due[last], settled[last]))
+        }
+        return due
+    }
+
+    private func plannedVotes(_ votes: VotePlan, seen sides: CmanSnapshot?, for step: Step?) -> [Int] {
         let upgraded = upgradedNodes.count
+        let returning = step?.id == .handBack ? step?.stage : journal.handover?.index
         let awaitsHandover = cman.handovers.enumerated().contains { index, handover in
-            handover.position <= votes.turn && (!journal.released.contains(index) || journal.handover?.index == index)
+            handover.position <= votes.turn && (!journal.released.contains(index) || returning == index)
         }
         guard upgraded < votes.turn || awaitsHandover else { return votes.favouringNew(ring: upgraded) }
         guard oldNodes.last == plan.nodes.last else { return votes.configured }
-        guard let visit = progress.visit else { return votes.favouringOld(from: upgraded, ring: upgraded) }
+        let resting = votes.favouringOld(from: upgraded, ring: upgraded)
+        guard let visit = progress.visit else { return resting }
+        let isUpgrade = visit.purpose == .upgrade
         let hasLeftCman =
-            visit.purpose == .upgrade
+            isUpgrade
             ? visit.hasDone(.stop) || journal.fencedNodes.contains(visit.node)
             : progress.changedSystems.contains(visit.node) && !visit.hasDone(.addNode)
-        return votes.favouringOld(from: upgraded + 1, ring: hasLeftCman ? upgraded + 1 : upgraded)
+        guard !hasLeftCman else { return votes.favouringOld(from: upgraded + 1, ring: upgraded + 1) }
+        let runsCman =
+            sides?.isInCman(visit.node) ?? (!journal.stoppedNodes.contains(visit.node) || visit.hasDone(.startCman))
+        // Without that node, either shift would pass through a moment without quorum.
+        let isNeeded = runsCman ? isUpgrade && step?.id == .stop : settledVotes != resting
+        return isNeeded ? votes.favouringOld(from: upgraded + 1, ring: upgraded) : resting
     }
 
     /// Those that the last complete shift has left.
@@ -92,8 +134,8 @@ extension CmanState {
     var heavyOldNode: UpgradePlan.Node? { settledVotes?.last == cman.votes?.configured.last ? nil : plan.nodes.last }
 
     /// corosync.conf and the key for the node at `position`.
-    func ringFiles(at position: Int) -> [UpgradePlan.File] {
-        let due = dueVotes?[position]
+    func ringFiles(at position: Int, votes: [Int]? = nil) -> [UpgradePlan.File] {
+        let due = (votes ?? dueVotes())?[position]
         let ring = cman.votes?.rings.first { $0.position == position && $0.votes == due }
         return ring.map { [$0.file] + cman.rings[position].dropFirst() } ?? cman.rings[position]
     }

@@ -5,11 +5,11 @@ import UpgradeModel
 extension CmanState {
     /// `finish` has a corosync.conf of its own.
     var hasShiftedVotes: Bool { journal.votes != nil && !progress.hasStarted(.retire) }
-    var awaitsVoteShift: Bool { journal.isShiftingVotes || dueVotes != settledVotes }
+    var awaitsVoteShift: Bool { journal.pendingVotes != nil || dueVotes() != settledVotes }
 
-    /// Nil if nothing is to be done. The journal speaks for the nodes of which `sides` knows nothing.
-    func shiftingVotes(seen sides: CmanSnapshot? = nil) -> Step? {
-        guard let due = dueVotes, let settled = settledVotes else { return nil }
+    /// Nil if nothing is to be done, now or for `next`. The journal speaks for the nodes of which `sides` knows nothing.
+    func shiftingVotes(seen sides: CmanSnapshot? = nil, for next: Step? = nil) -> Step? {
+        guard let due = dueVotes(seen: sides, for: next), let settled = settledVotes else { return nil }
         var lowering: [Action] = []
         var raising: [Action] = []
         for (position, node) in plan.nodes.enumerated() where (oldNodes + votersOfRing).contains(node) {
@@ -18,7 +18,7 @@ extension CmanState {
             let change =
                 oldNodes.contains(node)
                 ? Action.shell(.setVotes(due[position]), on: [node])
-                : Action.each(.write(Array(ringFiles(at: position).prefix(1))), on: [node])
+                : Action.each(.write(Array(ringFiles(at: position, votes: due).prefix(1))), on: [node])
                     + Action.each(.reload, on: Array(newNodes.prefix(1)))
             if present.contains(where: { $0 > due[position] }) {
                 lowering += change
@@ -27,7 +27,7 @@ extension CmanState {
                 raising += change
             }
         }
-        guard awaitsVoteShift || !lowering.isEmpty || !raising.isEmpty else { return nil }
+        guard journal.pendingVotes != nil || due != settled || !lowering.isEmpty || !raising.isEmpty else { return nil }
         // With its votes back, the ring would let the bridge reboot a node that must stay off.
         if let lost = heavyOldNode, journal.fencedNodes.contains(lost.name) {
             for host in cman.bridgeHosts {
@@ -38,8 +38,13 @@ extension CmanState {
         let list = zip(plan.order, due).map { "\($0) \($1)" }.joined(separator: ", ")
         var step = Step(.shiftVotes, "\(UpgradeStep.shiftVotes.title): \(list)", completedBy: [])
         step.gates = [GateDefinition(.votes, [.votesKnown, .clusterConf])]
-        step.actions = lowering + [.wait(GateDefinition(.votes, [.votesGivenUp]))]
-        step.actions += raising + [.wait(GateDefinition(.votes, [.votesAsDue]))]
+        if var gate = next?.gates.last, next?.id == .stop {
+            // The shift must not be in force while that gate waits. The margin depends on it, and the record takes time.
+            gate.checks.removeAll { $0 == .quorumMargin || $0 == .recorded }
+            step.gates.insert(gate, at: 0)
+        }
+        step.actions = lowering + [.wait(GateDefinition(.votes, [.votes(atMost: due)]))]
+        step.actions += raising + [.wait(GateDefinition(.votes, [.votes(exactly: due)]))]
         step.votes = due
         return step
     }
@@ -54,9 +59,14 @@ extension CmanState {
 }
 
 extension CmanSnapshot {
-    /// The votes that a node counts or has in its file, and that `isWrong` rejects beside the due ones.
-    func wrongVotes(_ isWrong: (_ found: Int, _ due: Int) -> Bool) -> [Obstacle] {
-        guard let due = state.dueVotes else { return [] }
+    /// Whether `name` runs cman, and all old nodes count it.
+    func isInCman(_ name: String) -> Bool {
+        (state.oldNodes.map(\.name) + [name]).allSatisfy { survey.cman[$0]?.membership?.members[name] != nil }
+    }
+
+    /// The votes that a node counts or has in its file, and that `isWrong` rejects beside the `due` ones.
+    func wrongVotes(beside due: [Int]?, _ isWrong: (_ found: Int, _ due: Int) -> Bool) -> [Obstacle] {
+        guard let due else { return [] }
         // The kernels expel a member whose votes change in a transition (membership.c:2615@cman-kernel).
         var found = obstacles(on: state.oldNodes) {
             $0.membership?.isSettled == false ? [Obstacle(.cman, "cman is in a transition: wait for it")] : []
@@ -106,7 +116,7 @@ extension CmanSnapshot {
         return known.isEmpty ? nil : Set(known)
     }
 
-    private func count(of node: UpgradePlan.Node) -> (votes: [UInt32: Int], quorum: Int)? {
+    func count(of node: UpgradePlan.Node) -> (votes: [UInt32: Int], quorum: Int)? {
         if let cman = survey.cman[node.name]?.membership { return (cman.votesByID, cman.quorum) }
         guard let ring = survey[node.name]?.observed.corosync.value else { return nil }
         let votes = Dictionary(ring.members.map { ($0.id, Int($0.votes)) }, uniquingKeysWith: max)

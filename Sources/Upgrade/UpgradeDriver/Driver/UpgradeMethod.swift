@@ -1,3 +1,5 @@
+import UpgradeModel
+
 /// What differs between the ways of upgrading a cluster. The commands, gates, holds, outages and reports are the
 /// driver's, and ask the plan's method for the rest.
 typealias UpgradeMethod = MethodProcedure & MethodObservation & MethodAdvice & MethodSupervision
@@ -80,6 +82,8 @@ protocol MethodObservation {
     func problems(in snapshot: ClusterSnapshot, isRunning: Bool) -> [Obstacle]
     /// For `status`; nil if all services have one manager.
     func services(in snapshot: ClusterSnapshot) -> [ServiceStatus]?
+    /// For `status`; nil if all nodes have their configured votes.
+    func shiftedVotes(in snapshot: ClusterSnapshot?) -> ShiftedVotes?
 
     /// Checks the names of `--allow-stop`, and adds those that they stand for.
     func expanding(_ expendable: [String]) throws -> [String]

@@ -16,9 +16,17 @@ struct ClusterSnapshot {
         self.plan = plan
         self.progress = progress
         self.survey = survey
+        // A ring that has lost only the bridge has no quorum, but there is no other Pacemaker either.
+        let isUnbridged = plan.method == .bridge && !survey.bridges.values.contains(where: \.isActive)
+        let absent = progress.cman.fencedNodes.union([progress.visit?.node].compactMap(\.self))
+        let upgraded = plan.nodes.filter { progress.upgraded.contains($0.name) && !absent.contains($0.name) }
+        func isWhole(_ ring: CorosyncState) -> Bool {
+            isUnbridged && upgraded.allSatisfy { node in ring.members.contains { $0.id == node.id } }
+        }
         managed = plan.clusterNodes.reversed().compactMap { node in
             guard let report = survey[node.name], let pacemaker = report.observed.pacemaker.value, pacemaker.dc != nil,
                 report.observed.corosync.value?.quorum?.isQuorate != false || pacemaker.ignoresQuorum
+                    || report.observed.corosync.value.map(isWhole) == true
             else { return nil }
             return (node, report, pacemaker)
         }

@@ -33,6 +33,8 @@ extension PacemakerMethod: MethodObservation {
         return snapshot.lossReports + problems + (isRunning ? [] : leftoverBans(on: snapshot) + remainingBans)
     }
 
+    func shiftedVotes(in snapshot: ClusterSnapshot?) -> ShiftedVotes? { nil }
+
     func services(in snapshot: ClusterSnapshot) -> [ServiceStatus]? {
         guard let instances = snapshot.instances else { return nil }
         let unclean = snapshot.uncleanNodes

@@ -31,7 +31,7 @@ struct MoveGates {
     /// Before the services of a handover stop.
     func receiverIsReady(for index: Int) -> [Check] {
         guard let cman else { return [] }
-        var checks: [Check] = [.cmanHealthy, side == .new ? .bothSidesHealthy : .newSideHealthy] + files
+        var checks: [Check] = [.cmanHealthy, side == .new ? .bothSidesHealthy : .newSideInReturn] + files
         // The test starts come first, because the other answers would age meanwhile.
         if side == .new { checks += baseline + cman.oldNodesPresent(for: index) + [.testStart] + cman.tags }
         checks += replicas(of: index)

@@ -31,6 +31,7 @@ package struct UpgradeStatus: Encodable, Sendable {
     var services: [ServiceStatus]?
     /// Whether the driver has changed the fence delays, and has yet to restore them.
     var changesFenceDelays: Bool?
+    var shiftedVotes: ShiftedVotes?
 
     /// How many steps the text shows before the current one, and after it.
     private static let shownSteps = (before: 3, after: 5)
@@ -85,6 +86,7 @@ package struct UpgradeStatus: Encodable, Sendable {
         if changesFenceDelays == true {
             lines.append("The fence delays favour the unchanged node until it stops, or the run ends.")
         }
+        if let shiftedVotes { lines.append("The votes are shifted: \(shiftedVotes.summary).") }
         return lines + [next]
     }
 
@@ -158,7 +160,8 @@ extension Driver {
             next: progress.ending.map(finalOutcome)?.summary
                 ?? options.completingCommands(in: advice.joined(separator: " ")),
             services: snapshot.flatMap(method.services),
-            changesFenceDelays: changesFenceDelays ? true : nil
+            changesFenceDelays: changesFenceDelays ? true : nil,
+            shiftedVotes: snapshot.flatMap(method.shiftedVotes)
         )
     }
 

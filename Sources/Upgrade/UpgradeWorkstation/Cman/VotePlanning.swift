@@ -28,6 +28,7 @@ extension CmanPlanner {
         }
         cman.votes = votes
         planner.note("quorum", "votes are shifted, so that the side with the services has quorum without the bridge")
+        for cost in votes.costs(for: cman.handovers, order: plan.order) { planner.note("quorum", cost) }
         planner.findings += votes.findings(for: cman.handovers, order: plan.order)
     }
 }
@@ -45,11 +46,7 @@ extension CorosyncConf {
 extension VotePlan {
     func findings(for handovers: [CmanPlan.Handover], order: [String]) -> [Finding] {
         handovers.compactMap { handover in
-            let nodes = exposure(ofHandoverAt: handover.position).map { order[$0] }
-            guard !nodes.isEmpty else { return nil }
-            let summary =
-                "\(Phrase.shortList(handover.services.map(\.name))): quorum only through the bridge "
-                + "around the upgrade of \(Phrase.list(nodes)), because the other side has the majority"
+            guard let summary = dependence(of: handover, order: order) else { return nil }
             let remedy = "choose an --order in which all services can move when half of the votes have been upgraded"
             return .warn(summary, remedy: remedy, about: "quorum")
         }
