@@ -6,6 +6,8 @@ let package = Package(
     name: "ringbridge",
     products: [
         .executable(name: "ringbridge", targets: ["ringbridge"]),
+        // For users' tests (docs/reference/swift-tests.md).
+        .library(name: "RingbridgeTesting", targets: ["RingbridgeTesting"]),
         // For the package in Benchmarks.
         .library(
             name: "RingbridgeModules",
@@ -364,13 +366,17 @@ Part.decoder.module(
     ["Captures", "CmanWire", "Dissection", "Reporting", "TotemWire", "WireFormat"],
     heat: .hot
 )
-Part.decoder.module("CompatWire", ["Dissection", "TotemSecurity", "TotemWire", "WireFormat"], heat: .hot)
+Part.decoder.module("CompatWire", ["Captures", "Dissection", "TotemSecurity", "TotemWire", "WireFormat"], heat: .hot)
 Part.decoder.module(
     "Fixtures",
     [
         "CZlib", "Captures", "CmanWire", "CompatWire", "Crossing", "Dissection", "Reporting", "TotemSecurity",
         "TotemWire", "WireFormat", "YAMLReading",
     ]
+)
+Part.decoder.module(
+    "RingbridgeTesting",
+    ["Captures", "Crossing", "Dissection", "Fixtures", "TotemSecurity", "WireFormat"]
 )
 Part.decoder.module(
     "Compat",
@@ -402,7 +408,10 @@ Part.decoder.testSupport(
 )
 Part.decoder.tests(
     "Compat",
-    ["Captures", "Compat", "CompatWire", "Dissection", "EngineKit", "Fixtures", "TestSupport", "WireFormat"]
+    [
+        "Captures", "Compat", "CompatWire", "Configuration", "Dissection", "EngineKit", "Fixtures", "TestSupport",
+        "TotemWire", "WireFormat",
+    ]
 )
 Part.decoder.tests(
     "Crossing",
@@ -419,6 +428,7 @@ Part.decoder.tests(
         "WireFormat",
     ]
 )
+Part.decoder.tests("RingbridgeTesting", ["RingbridgeTesting"])
 Part.decoder.tests(
     "RecorderProgram",
     ["Captures", "ClusterTransport", "EngineKit", "RecorderProgram", "TestSupport", logging]
@@ -445,7 +455,7 @@ Part.outages.tests("ClusterLogs", ["ClusterLogs", "EngineKit", "TestSupport"])
 Part.outages.tests(
     "OutageAnalysis",
     [
-        "Captures", "ClusterLogs", "Dissection", "Fixtures", "OutageAnalysis", "Reporting", "TestSupport",
+        "Captures", "ClusterLogs", "Crossing", "Dissection", "Fixtures", "OutageAnalysis", "Reporting", "TestSupport",
         "TotemSecurity", "WireFormat",
     ]
 )

@@ -22,6 +22,7 @@ class Need(Enum):
     RINGBRIDGE_RHEL6 = "RHEL 6's daemons"
     RINGBRIDGE_AGENTS = "rgmanager's agents"
     RINGBRIDGE_CIBS = "Pacemaker's test CIBs"
+    RINGBRIDGE_COROSYNC = "corosync's git repository"
 
 
 @dataclass(frozen=True)

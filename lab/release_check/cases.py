@@ -171,6 +171,8 @@ def _conversion() -> Iterator[Case]:
 def _commands() -> Iterator[Case]:
     compat = '"$RINGBRIDGE" compat form kill --old / --new ours --output "$OUTPUT/matrix"'
     yield Case("decoder/compat", compat, Part.DECODER, 1, 15)
+    jobs = 'python3 -m lab.ci_jobs "$RINGBRIDGE_COROSYNC" --package "$PACKAGE" --output "$OUTPUT/jobs"'
+    yield Case("decoder/ci-jobs", jobs, Part.DECODER, 2, 30, (Need.RINGBRIDGE_COROSYNC,))
     fixtures = '"$RINGBRIDGE" fixtures verify'
     yield Case("decoder/fixtures", fixtures, Part.DECODER, 1, 15, has_timers=False, printed=FIXTURE_FIGURES)
     for name, command, parts in (

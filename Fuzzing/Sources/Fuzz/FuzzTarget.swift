@@ -9,6 +9,7 @@ enum FuzzTargets {
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector",
         "cman-node", "totem-node", "pacemaker-xml", "resume", "standby",
         "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent", "cluster-conf", "scenario",
+        "user-settings",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -38,6 +39,7 @@ enum FuzzTargets {
         case "logs": LogsTarget()
         case "gateway": GatewayTarget()
         case "scenario": ScenarioTarget()
+        case "user-settings": UserSettingsTarget()
         default: nil
         }
     }

@@ -18,6 +18,7 @@ struct CompatCommand: ParsableCommand {
 
             Examples:
               ringbridge compat --old / --new /opt/new --output results
+              ringbridge compat --quick --config corosync.conf --old / --new /opt/new
               ringbridge compat form kill --old / --new ours
               ringbridge compat --seeds 1..20 --old / --new /opt/new
             """
@@ -53,6 +54,15 @@ struct CompatCommand: ParsableCommand {
 
     @Option(help: ArgumentHelp("Run the cases with this kind of corosync.conf; repeatable.", valueName: "profile"))
     var profile: [CompatProfile] = []
+
+    @Option(
+        help: ArgumentHelp("Use the settings of this corosync.conf instead of the profiles.", valueName: "file"),
+        completion: .file()
+    )
+    var config: String?
+
+    @Flag(help: "Run the quick set of cases, which takes about two minutes.")
+    var quick = false
 
     @Flag(help: "Run the cases with every profile.")
     var all = false
@@ -101,6 +111,12 @@ struct CompatCommand: ParsableCommand {
         guard !all || profile.isEmpty else {
             throw ValidationError("--all selects every profile; leave out --all or --profile")
         }
+        guard config == nil || !all && !relay && profile.allSatisfy({ $0 == .config }) else {
+            throw ValidationError("--config replaces the profiles; leave out --profile, --all and --relay")
+        }
+        guard config != nil || !profile.contains(.config) else {
+            throw ValidationError("the profile config needs --config FILE")
+        }
         if let range = seeds?.range, range.upperBound - range.lowerBound >= SeedRange.limit {
             throw ValidationError("--seeds takes at most \(SeedRange.limit) seeds; split the range")
         }
@@ -125,6 +141,8 @@ struct CompatCommand: ParsableCommand {
         matrix.selection.profiles = all ? CompatProfile.allCases : profile
         matrix.selection.representative = representative
         matrix.selection.throughRelay = relay
+        matrix.selection.isQuick = quick
+        matrix.selection.settings = try config.map(UserSettings.init(contentsOf:))
         matrix.known = try expect.map { try KnownResults(contentsOf: $0) }
         matrix.repetitions = repetitions
         matrix.timeout = timeout

@@ -1,8 +1,8 @@
 import ArgumentParser
 import Captures
+import Crossing
 import Glibc
 import LinuxRuntime
-import OutageAnalysis
 
 /// The options that select the source of packets.
 struct PacketInput: ParsableArguments {

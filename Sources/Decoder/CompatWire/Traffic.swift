@@ -29,6 +29,10 @@ package struct Traffic: Sendable {
     var syncOrders: [[String]: SentMessage] = [:]
     /// A datagram for each combination of dialect and encryption.
     var formats: [String: SentMessage] = [:]
+    /// A datagram for each destination port.
+    var ports: [UInt16: SentMessage] = [:]
+    /// A data packet of knet for each method that has compressed one.
+    var compressions: [UInt64: SentMessage] = [:]
     /// The first packet with a version of knet that the decoder does not read.
     var otherKnetVersion: SentMessage?
     /// The first message that contradicts its own length. Receivers trust that length, and read beyond the message.
@@ -36,9 +40,17 @@ package struct Traffic: Sendable {
 
     /// The examples kept for one name or action.
     static let exampleLimit = 8
+    static let portLimit = 32
     private static let stepDependentServices = ["votequorum.", "cfg.", "cmap."]
 
     package init() {}
+
+    /// For a comparison in which one side was encrypted on purpose.
+    package var withoutFormats: Traffic {
+        var traffic = self
+        traffic.formats = [:]
+        return traffic
+    }
 
     package var messageNames: Set<String> { Set(conforming.keys).union(deviating.keys) }
 
@@ -83,6 +95,8 @@ package struct Traffic: Sendable {
         totemOffsets.merge(other.totemOffsets, uniquingKeysWith: +)
         syncOrders.merge(other.syncOrders) { first, _ in first }
         formats.merge(other.formats) { first, _ in first }
+        ports.merge(other.ports) { first, _ in first }
+        compressions.merge(other.compressions) { first, _ in first }
     }
 
     /// The message of this name with the emptiest lists and the smallest payload, which is the one to compare.

@@ -1,3 +1,4 @@
+import Captures
 import Dissection
 import TotemSecurity
 
@@ -43,6 +44,7 @@ public struct TrafficReader {
                 followSynchronisation(message, of: build)
             } else {
                 recordFormat(of: packet, message, of: build)
+                recordSettings(of: packet, message, of: build)
                 // What a garbled mcast seems to carry was never sent.
                 if deviation != nil, message.layer == .totem { return }
             }
@@ -60,6 +62,17 @@ public struct TrafficReader {
             datagram.bytes = Array(bytes.prefix(WireChange.Excerpt.byteCount))
         }
         traffic[build]?.formats[format] = datagram
+    }
+
+    private mutating func recordSettings(of packet: Dissection, _ message: SentMessage, of build: String) {
+        let port = packet.content.destinationPort
+        if traffic[build]?.ports[port] == nil, traffic[build]?.ports.count ?? 0 < Traffic.portLimit {
+            traffic[build]?.ports[port] = message
+        }
+        guard message.layer == .knet, let method = message.number("compress"), method != 0,
+            traffic[build]?.compressions[method] == nil
+        else { return }
+        traffic[build]?.compressions[method] = message
     }
 
     private mutating func followSynchronisation(_ message: SentMessage, of build: String) {

@@ -11,6 +11,8 @@ package struct WireChange: Sendable, Encodable, Equatable {
         case layout
         /// A field has another value for the same action.
         case value
+        /// Another port or compression.
+        case setting
         /// All known fields are in place, and more bytes follow.
         case appended
         /// The decoder has no layout that fits, so the message could not be compared.

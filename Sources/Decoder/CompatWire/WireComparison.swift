@@ -1,3 +1,5 @@
+import TotemWire
+
 /// Compares the traffic of two builds.
 package struct WireComparison {
     package struct Side {
@@ -24,10 +26,12 @@ package struct WireComparison {
         /// Lower layers come first, because they garble the higher ones, and what may be harmless comes last.
         var rank: (Int, SentMessage.Layer, Int, Int, String) {
             let isMinorUnknown = kind == .unknown && (own.layer == .service || other != nil)
-            let isMinor = kind == .appended || isMinorUnknown
+            let isMinor = kind == .appended || isMinorUnknown || name == WireComparison.compression
             return (isMinor ? 1 : 0, own.layer, WireChange.Kind.allCases.firstIndex(of: kind) ?? 0, own.position, name)
         }
     }
+
+    private static let compression = "compression"
 
     private let old: Side
     private let new: Side
@@ -53,7 +57,8 @@ package struct WireComparison {
         let deviations = self.deviations(of: new, from: old) + self.deviations(of: old, from: new)
         var named: Set<String> = []
         let values = valueDifferences + disjointValues
-        let all = (deviations + values + [orderDifference].compactMap { $0 }).sorted { $0.rank < $1.rank }
+        let others = [orderDifference, portDifference, compressionDifference].compactMap { $0 }
+        let all = (deviations + values + others).sorted { $0.rank < $1.rank }
         return all.filter { named.insert($0.name).inserted }
     }
 
@@ -130,6 +135,43 @@ package struct WireComparison {
             build: new.build,
             own: header.newPing,
             other: header.oldPing
+        )
+    }
+
+    private var portDifference: Finding? {
+        guard let (was, now) = Self.conflict(old.traffic.ports, new.traffic.ports) else { return nil }
+        let summary = "the UDP port is " + contrast("\(now.key)", "\(was.key)")
+        return Finding(
+            kind: .setting,
+            name: "port",
+            summary: summary,
+            build: new.build,
+            own: now.value,
+            other: was.value
+        )
+    }
+
+    /// knet leaves short packets uncompressed, so a build that sends only those shows no method.
+    private var compressionDifference: Finding? {
+        let methods = [old, new].map { side in
+            let names = side.traffic.compressions.keys.sorted().map { number in
+                UInt8(exactly: number).flatMap(KnetCompression.init).map { "\($0.name)" } ?? "method \(number)"
+            }
+            return names.isEmpty ? "none" : names.joined(separator: " and ")
+        }
+        let examples = [old, new].map { side in
+            side.traffic.compressions.min { $0.key < $1.key }?.value ?? side.traffic.shortest(SentMessage.knetData)
+        }
+        guard methods[0] != methods[1], let was = examples[0], let now = examples[1] else { return nil }
+        return Finding(
+            kind: .setting,
+            name: Self.compression,
+            field: "compress",
+            offset: now["compress"]?.range.lowerBound ?? 0,
+            summary: "the compression is " + contrast(methods[1], methods[0]),
+            build: new.build,
+            own: now,
+            other: was
         )
     }
 

@@ -369,6 +369,9 @@ public final class FieldTree: FieldSink {
     /// Whether the protocol, structure or list with `number` is selected and present.
     func hasSelected(_ number: Int32) -> Bool { selected.firstPlace(of: number) >= 0 }
 
+    /// The number of the field of each selected value.
+    var selectedFields: [Int32] { selected.fields }
+
     /// Passes each value of the selected field with `number` to `body`, until `body` returns false.
     @inline(__always)
     func forEachSelected(_ number: Int32, _ body: (FieldDatum, FieldReader.Style) -> Bool) {

@@ -1,10 +1,11 @@
 import Testing
 
-/// Every Swift example in CONTRIBUTING.md occurs verbatim in a source file, so it is known to compile.
+/// Every Swift example on these pages occurs verbatim in a source file, so it is known to compile.
 @Suite struct ExampleTests {
-    @Test func examplesAreCompiled() throws {
+    @Test(arguments: ["CONTRIBUTING.md", "docs/reference/swift-tests.md"]) func examplesAreCompiled(path: String) throws
+    {
         let checkout = try Checkout()
-        let page = try checkout.text("CONTRIBUTING.md")
+        let page = try checkout.text(path)
         let sources = try checkout.writtenTexts().filter { $0.path.hasSuffix(".swift") }.map {
             Self.lines(of: $0.bytes[...])
         }

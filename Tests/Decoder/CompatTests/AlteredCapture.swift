@@ -74,6 +74,12 @@ struct AlteredCapture {
         }
     }
 
+    func sending(to port: UInt16) -> AlteredCapture {
+        var copy = self
+        for index in datagrams.indices { copy.datagrams[index].headers[short: 36] = Int(port.byteSwapped) }
+        return copy
+    }
+
     /// Swaps two kinds of messages.
     func exchanging(_ one: ServiceID, _ other: ServiceID) -> AlteredCapture {
         var examples: [UInt32: [UInt8]] = [:]

@@ -28,7 +28,7 @@ import Testing
         #expect(try status("cells: {}\n") { $0.trial.scenario == .votes ? refusal : nil } == 0)
         #expect(try status("cells: {}\n") { $0.trial.scenario == .votes ? failure : nil } == 1)
         #expect(try status(KnownResults([]).yaml) { $0.trial.scenario == .votes ? refusal : nil } == 1)
-        #expect(throws: FixtureError.self) { try status("format: 4\ncells: {}\n") { _ in nil } }
+        #expect(throws: FixtureError.self) { try status("format: 5\ncells: {}\n") { _ in nil } }
     }
 
     @Test func anEarlierFileMayExpectTheRaceInStaleConfig() throws {
@@ -41,6 +41,22 @@ import Testing
         #expect(try status(passed, format: 2) == 0)
         #expect(try status(failed, format: 2) == 1)
         #expect(try status(passed, format: 3) == 1)
+    }
+
+    /// The new build's packets contradict the decoder's layouts, whether or not it runs alone.
+    @Test(arguments: [("b", Verdict.incompatible), ("a", .defect(of: ["a"]))])
+    func onlyTheNewBuildMayHaveALayoutOfItsOwn(build: String, verdict: Verdict) throws {
+        var failure = RunFailure(.failed, "a wrong length")
+        failure.isOfLayout = true
+        let results = try Samples.run { $0.has(build) ? failure : nil }.results
+        #expect(results.map(\.verdict) == [verdict])
+        for format in [3, 4] {
+            let known = try KnownResults(
+                yaml: "format: \(format)\ncells:\n  '*': defect of \(build)\n",
+                file: "known.yaml"
+            )
+            #expect(known.allows(results[0]) == (format == 3 || build == "a"))
+        }
     }
 
     @Test func theFirstPatternThatMatchesCounts() throws {

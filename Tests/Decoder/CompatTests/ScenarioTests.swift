@@ -12,6 +12,16 @@ import Testing
         try Scenario(text: text, file: "scenario.txt", addresses: [["10.0.0.1"], ["10.0.0.2"]])
     }
 
+    @Test(arguments: ["case kill encrypted", "case seed-17 config", "case link-failure two-links"])
+    func aCaseOfCompatIsAScenario(line: String) throws {
+        #expect(try scenario("# imported\n\(line)\n").compatCase?.line == line)
+    }
+
+    @Test(arguments: ["case kill", "case seeded plain", "case link-failure plain", "case kill plain\n1 end"])
+    func aWrongCaseIsRefused(text: String) {
+        #expect(throws: FixtureError.self) { try scenario(text) }
+    }
+
     @Test func eventsAreOrderedByTime() throws {
         let read = try scenario(Self.sample)
         let client = Scenario.Client(node: 1, name: "a")

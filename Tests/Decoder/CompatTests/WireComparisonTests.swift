@@ -46,6 +46,21 @@ import WireFormat
         #expect(traffic.deviating.values.flatMap(\.values).map { "frame \($0.message.frame): \($0.kind)" } == [])
     }
 
+    @Test func anotherPortIsNamed() throws {
+        #expect(try first(stock.sending(to: 5407)).summary == "the UDP port is 5407 from new, but 5405 from old")
+    }
+
+    @Test func aCompressionIsNamed() throws {
+        let plain = try traffic(of: "corosync-3/3.1.7-knet-form")
+        var compressed = plain
+        compressed.compressions[2] = plain.shortest("data")
+        let comparison = WireComparison(
+            old: .init(build: "old", traffic: plain),
+            new: .init(build: "new", traffic: compressed)
+        )
+        #expect(comparison.changes.map(\.summary) == ["the compression is lz4 from new, but none from old"])
+    }
+
     @Test func paddingIsNoDifference() {
         #expect(stock.compared(with: stock.changing(.nodeinfo) { $0[5] ^= 0xFF }).changes.isEmpty)
     }

@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 import WireFormat
 
+@testable import Crossing
 @testable import OutageAnalysis
 
 /// The same traffic recorded by two hosts whose clocks differ.

@@ -44,6 +44,7 @@ struct Corpus {
             try write(Array(Data(contentsOf: file)), "cluster-conf", file.lastPathComponent)
         }
         try write(Array(ScenarioTarget.seed.utf8), "scenario", "constructed")
+        try write(Array(UserSettingsTarget.seed.utf8), "user-settings", "constructed")
         try write(Array(LogsTarget.seed.utf8), "logs", "constructed")
         try write(QuorumDeviceTarget.seed, "qdevice", "constructed")
         try write(Array(PacemakerXMLTarget.seed.utf8), "pacemaker-xml", "constructed")

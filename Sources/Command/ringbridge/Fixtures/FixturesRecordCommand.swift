@@ -11,7 +11,8 @@ struct FixturesRecordCommand: ParsableCommand {
         discussion: """
             Runs the fixture's corosync.conf and scenario.txt in namespaces, and compares the new capture with the \
             stored one. The library is not changed. Needs root, iproute2 and nftables. Exit status: 0 the recording \
-            passes, 1 it does not, 2 the arguments cannot be used or the laboratory failed.
+            passes, 1 it does not or the build refuses the configuration, 2 the arguments cannot be used or the \
+            laboratory failed.
 
             Example:
               ringbridge fixtures record 3.1.7-knet-loss --build /opt/new
@@ -35,6 +36,9 @@ struct FixturesRecordCommand: ParsableCommand {
     )
     var output: String?
 
+    @Flag(help: "Encrypt a scenario over knet. That is automatic if the build refuses to run without encryption.")
+    var encrypted = false
+
     func run() throws {
         let matches = try options.catalogueForReading().fixtures(matching: [name])
         let fixture = try Fixture.one(of: matches, named: [name], for: "`fixtures record`")
@@ -43,7 +47,13 @@ struct FixturesRecordCommand: ParsableCommand {
         let result: FixtureResult
         do {
             let new = try Build(name: "new", location: build)
-            result = FixtureVerifier().verify(try recording.run(with: new, program: .running, output: directory))
+            let recorded = try recording.run(with: new, encrypts: encrypted, program: .running, output: directory) {
+                StandardError.report($0.visible)
+            }
+            result = FixtureVerifier().verify(recorded)
+        } catch let failure as FixtureRecording.BuildFailure where failure.isRefusal {
+            print("REFUSED \(fixture.name)  nothing was tested: \(failure.reason)".visible)
+            throw ExitCode(1)
         } catch let failure as FixtureRecording.BuildFailure {
             result = FixtureResult(fixture: fixture.name, checks: [CheckResult("scenario", .failed(failure.reason))])
         }

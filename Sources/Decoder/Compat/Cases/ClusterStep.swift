@@ -42,6 +42,10 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
     case killDuringSync(Int, restarting: Int)
     /// The joins that a node has sent so far arrive again, and must not cause a new ring.
     case replayJoins(of: Int)
+    /// No client sends for a while, which must not cause a new ring.
+    case idle
+    /// A node misses more messages than a token can ask for, and must catch up without a new ring.
+    case overflowRetransmitList(of: Int)
     /// Every node sends one message of each size.
     case sendEverySize(upTo: Int)
     /// Every node sends this many messages at once.
@@ -84,6 +88,8 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
         case .killMidMessage(let node): "kill node \(node) while a message is partly sent"
         case .killDuringSync(let node, let other): "restart node \(other), and kill node \(node) during synchronisation"
         case .replayJoins(let node): "replay the joins of node \(node)"
+        case .idle: "leave the ring idle"
+        case .overflowRetransmitList(let node): "drop a burst of messages to node \(node)"
         case .sendEverySize(let limit): "send messages of every size up to \(limit) bytes"
         case .pacemaker(let step): step.description
         case .burst(let count, let bytes): "send \(count) messages of \(bytes) bytes"

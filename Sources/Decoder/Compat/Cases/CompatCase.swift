@@ -36,6 +36,8 @@ package enum CompatCase: String, Sendable, CaseIterable {
     case killInSync = "kill-in-sync"
     case restartOrder = "restart-order"
     case lateJoins = "late-joins"
+    case idle
+    case retransmitBurst = "retransmit-burst"
     case staleClient = "stale-client"
     case groupRejoin = "group-rejoin"
     /// Its nodes, options and steps are a `DrawnCase`.
@@ -52,6 +54,15 @@ package enum CompatCase: String, Sendable, CaseIterable {
     /// `stale-client` and `group-rejoin` show defects that corosync's releases have on their own, so they would fail
     /// any pair (docs/protocol/daemon-defects.md).
     var runsOnlyIfNamed: Bool { [.staleClient, .groupRejoin, .seeded].contains(self) }
+
+    /// The cases of `--quick`. Together they send nearly every kind of message, and have each kind of fault.
+    static let quickSet: Set<CompatCase> = [
+        .form, .rollForward, .reload, .kill, .partition, .linkFailure, .waitForAll, .cfgKill, .votes, .quorumDevice,
+        .groupLeave, .partialMessages, .bursts, .lossAndKill, .twoNodeStale, .idle, .retransmitBurst,
+    ]
+
+    /// Whether the case needs many packets, and so sets `netmtu`.
+    var needsSmallPackets: Bool { self == .messageSizes || self == .retransmitBurst }
 
     /// What the case uses that not every build has.
     var feature: BuildFeature? {
@@ -130,6 +141,8 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .killInSync: ("a second failure interrupts the synchronisation", ["SVC-7.1-3", "SVC-7.2-5"])
         case .restartOrder: ("a restarted node becomes the representative", ["SRP-2-1", "SRP-3-3"])
         case .lateJoins: ("joins of earlier rings arrive again", ["SRP-2-2", "SRP-3-1"])
+        case .idle: ("no client sends, and the token timeout is the default", ["SRP-5.1-2"])
+        case .retransmitBurst: ("a burst of loss fills the token's retransmit list", ["SRP-5.3-1"])
         case .staleClient: ("stale-config with a CPG client; runs only if named", ["SVC-7.2-4", "SVC-7.2-5"])
         case .groupRejoin: ("cpg_leave, then cpg_join on that handle; runs only if named", ["SVC-7.2-1", "SVC-7.2-2"])
         case .seeded: ("options, client calls and overlapping faults from --seeds", ["SRP-6-2", "SVC-7.2-4"])
@@ -214,6 +227,8 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .restartOrder: return [.leave(2), .start(2), .leave(first)]
         // Without the restart, knet would discard the joins as duplicates.
         case .lateJoins: return [.leave(last), .start(last), .replayJoins(of: first)]
+        case .idle: return [.idle]
+        case .retransmitBurst: return [1, 2].map { .overflowRetransmitList(of: $0) }
         case .pacemakerJoin: return PacemakerScript(firstDC: leader).joins
         case .pacemakerChanges: return PacemakerScript(firstDC: leader).changes
         case .pacemakerFencing: return PacemakerScript(firstDC: leader).fencing
@@ -243,6 +258,15 @@ package enum CompatCase: String, Sendable, CaseIterable {
         }
     }
 
+    /// Whether it can run with a user's own settings.
+    func runs(with settings: UserSettings) -> Bool {
+        switch self {
+        case .linkFailure: settings.links > 1
+        case .keyChange: settings.hasKey
+        default: true
+        }
+    }
+
     /// The profiles of the default set. Encryption is the one setting that every corosync accepts.
     package var defaultProfiles: [CompatProfile] {
         [.form, .largeMessages, .linkFailure].contains(self) ? profiles : [.encrypted]
@@ -259,4 +283,9 @@ package enum CompatProfile: String, Sendable, CaseIterable {
     case encrypted
     /// Encrypted, on two links.
     case twoLinks = "two-links"
+    /// The settings of `--config`.
+    case config
+
+    /// Those that need no file.
+    package static let allCases: [CompatProfile] = [.defaults, .plain, .hashed, .encrypted, .twoLinks]
 }

@@ -33,6 +33,8 @@ final class CaseRun {
 
     private var kills: TimedKills { TimedKills(trial: trial, cluster: cluster, traffic: traffic) }
 
+    private var steady: SteadyRing { SteadyRing(trial: trial, cluster: cluster, traffic: traffic) }
+
     /// The groups of running nodes that can reach each other.
     private var parts: [[Int]] {
         (partition ?? [allNodes]).map { $0.filter { cluster.nodes[$0] != nil } }.filter { !$0.isEmpty }
@@ -58,6 +60,7 @@ final class CaseRun {
             // A daemon that stops does not wait for the token to announce that it leaves. In a busy ring it can exit
             // first, and the expected votes then stay.
             if trial.scenario == .allowDownscale, case .leave = next { traffic.silent = Set(allNodes) }
+            if [.idle, .retransmitBurst].contains(trial.scenario) { traffic.silent = Set(allNodes) }
             let before = trial.drawn?.hasTimedQuorum == false && next.leavesQuorumAlone ? try quorums() : nil
             try step(next.description) { try perform(next) }
             if let before { try expect(before, after: next) }
@@ -128,6 +131,8 @@ final class CaseRun {
                 try cluster.launch(restarted, side(of: restarted), version: configVersion)
             }
         case .replayJoins(let node): try LateJoins(cluster: cluster, traffic: traffic).replay(from: node)
+        case .idle: try steady.idle()
+        case .overflowRetransmitList(let node): try steady.overflowRetransmitList(of: node)
         case .sendEverySize(let limit): try traffic.exchangeEverySize(upTo: limit, among: allNodes)
         case .pacemaker(let step): try pacemaker?.perform(step)
         case .burst(let count, let bytes):

@@ -38,6 +38,13 @@ struct DaemonLog {
         return name ?? "message \(function) of service \(service)"
     }
 
+    /// The line that best explains why the ring has lost its token.
+    var lostToken: String? {
+        let causes = ["is corrupted", "Token has not been received", "A processor failed"]
+        let line = causes.lazy.compactMap { cause in lines.first { $0.contains(cause) } }.first
+        return rejectedPacket ?? line.map { String($0.drop { $0 != "[" }) }
+    }
+
     /// Totem's first complaint about a packet that it has dropped as malformed (`exec/totemsrp.c:3678` and the
     /// following functions in 3.1.9). A ring survives without some messages, so no other check may notice.
     var rejectedPacket: String? {

@@ -35,7 +35,7 @@ enum LoadedLibraries {
                 "\(build.name) has loaded \(path) instead of its own; rebuild it with --prefix=\(build.location)"
             )
         }
-        if usesKnet, ![.defaults, .plain].contains(profile),
+        if usesKnet, ![.defaults, .plain, .config].contains(profile),
             !loaded.contains(where: { file(of: $0).hasPrefix("crypto_") })
         {
             return RunFailure(

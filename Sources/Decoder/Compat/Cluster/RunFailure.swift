@@ -13,6 +13,8 @@ struct RunFailure: Error, Sendable, Equatable {
     var reason: String
     /// The name of the build that has refused the configuration.
     var refuser: String?
+    /// Whether the daemons have passed, and only their packets contradict the decoder's layouts.
+    var isOfLayout = false
 
     init(_ kind: Kind, _ reason: String, refuser: String? = nil) {
         self.kind = kind

@@ -4,7 +4,7 @@ import Glibc
 /// point in time, the node is killed all the same.
 struct TimedKills {
     /// Pings, joins and tokens are shorter. `sync.service-build` and the fragments of knet's smallest MTU are longer.
-    private static let largePackets = "ip length > 500"
+    static let largePackets = "ip length > 500"
     /// Long enough for the token to go round, and too short for knet to take a link down.
     private static let rotation = Duration.milliseconds(150)
     private static let longestFormation = Duration.seconds(10)
@@ -16,7 +16,7 @@ struct TimedKills {
     /// The next ring has to recover the packets that `lagging` has missed.
     func kill(_ victim: Int, whileLagging lagging: Int) throws {
         guard let witness = cluster.nodes[victim] else { return }
-        try cluster.drop(["ip daddr \(addresses(of: lagging)) \(Self.largePackets)"])
+        try cluster.drop(["ip daddr \(trial.addresses(of: lagging)) \(Self.largePackets)"])
         let position = witness.log.entries.count
         let survivors = cluster.nodes.keys.sorted().filter { $0 != victim }
         var unseen = Set(survivors.flatMap { traffic.send(count: 1, size: 140_000, from: $0) })
@@ -44,8 +44,8 @@ struct TimedKills {
         _ = traffic.send(count: 3, size: trial.old.wiring == .direct && trial.usesKnet ? 400_000 : 50_000, from: next)
         try cluster.idle(for: Self.rotation)
         try cluster.drop([
-            "ip saddr \(addresses(of: victim)) \(Self.largePackets)",
-            "ip saddr \(addresses(of: next)) ip daddr \(addresses(of: previous))",
+            "ip saddr \(trial.addresses(of: victim)) \(Self.largePackets)",
+            "ip saddr \(trial.addresses(of: next)) ip daddr \(trial.addresses(of: previous))",
         ])
         holder.signal(SIGCONT)
         try kill(victim, within: Self.rotation) { false }
@@ -59,7 +59,7 @@ struct TimedKills {
         try traffic.exchange(count: 1, size: 100, among: cluster.nodes.keys.sorted())
         let earlier = witness.formations
         try cluster.stop(node, signal: SIGKILL)
-        try cluster.drop(["ip saddr \(addresses(of: victim)) \(Self.largePackets)"])
+        try cluster.drop(["ip saddr \(trial.addresses(of: victim)) \(Self.largePackets)"])
         try launch()
         try kill(victim, within: Self.longestFormation) { witness.formations > earlier }
         try cluster.awaitStart(of: node)
@@ -70,9 +70,5 @@ struct TimedKills {
         while !isDue(), ContinuousClock.now < deadline { try cluster.idle(for: .milliseconds(1)) }
         try cluster.stop(victim, signal: SIGKILL)
         try cluster.drop([])
-    }
-
-    private func addresses(of node: Int) -> String {
-        "{ " + trial.links.map { Trial.address(of: node, link: $0) }.joined(separator: ", ") + " }"
     }
 }

@@ -31,6 +31,8 @@ struct Trial: Sendable, Hashable {
     var representative: BuildRole
     /// Of the case `seeded`.
     var drawn: DrawnCase?
+    /// Of the profile `config`.
+    var settings: UserSettings?
 
     var nodes: Int { drawn?.nodes ?? scenario.nodes }
 
@@ -63,9 +65,19 @@ struct Trial: Sendable, Hashable {
 
     static func address(of node: Int, link: Int) -> String { "10.\(77 + link).2.\(node)" }
 
-    var links: Range<Int> { 0..<(profile == .twoLinks ? 2 : 1) }
+    /// Those of a node, as a set of nftables.
+    func addresses(of node: Int) -> String {
+        "{ " + links.map { Self.address(of: node, link: $0) }.joined(separator: ", ") + " }"
+    }
 
-    var usesKnet: Bool { !old.hasCorosync2 || new.wiring == .behindRelay }
+    var links: Range<Int> { 0..<(settings?.links ?? (profile == .twoLinks ? 2 : 1)) }
+
+    var usesKnet: Bool {
+        settings?["transport"].map { $0 == "knet" } ?? (!old.hasCorosync2 || new.wiring == .behindRelay)
+    }
+
+    /// How long the cluster may take to settle, if `usual` is enough for the usual timeouts.
+    func timeout(_ usual: Duration) -> Duration { usual + .milliseconds(3 * (settings?.extraDelay ?? 0)) }
 
     /// Why these builds cannot run the case at all; nil if they can.
     var limitation: String? {
@@ -112,17 +124,22 @@ struct Trial: Sendable, Hashable {
     func configuration(_ wiring: Side.Wiring, version: Int) -> String {
         var totem = ["version: 2", "cluster_name: compat"]
         if scenario.usesConfigVersion { totem.append("config_version: \(version)") }
-        if profile != .defaults {
+        if let settings {
+            totem.removeAll { settings[String($0.prefix { $0 != ":" })] != nil }
+            totem += settings.totemLines { "10.\(77 + $0).0.0" }
+            if scenario.needsSmallPackets { totem.append("netmtu: \(CompatCase.smallPacket)") }
+        } else if profile != .defaults {
             let isKnet = wiring == .behindRelay || wiring == .direct && !old.hasCorosync2
             // corosync 3 has no encryption over udpu.
             let isPlain = profile == .plain || wiring == .beforeRelay && !old.hasCorosync2
+            totem += ["transport: \(isKnet ? "knet" : "udpu")", "ip_version: ipv4"]
+            if scenario != .idle || wiring != .direct { totem.append("token: \(UserSettings.usualToken)") }
             totem += [
-                "transport: \(isKnet ? "knet" : "udpu")", "ip_version: ipv4", "token: 3000",
                 "crypto_cipher: \(isPlain || profile == .hashed ? "none" : "aes256")",
                 "crypto_hash: \(isPlain ? "none" : "sha256")",
             ]
             if profile == .twoLinks { totem.append("\(isKnet ? "link_mode" : "rrp_mode"): passive") }
-            if scenario == .messageSizes, wiring == .direct { totem.append("netmtu: \(CompatCase.smallPacket)") }
+            if scenario.needsSmallPackets, wiring == .direct { totem.append("netmtu: \(CompatCase.smallPacket)") }
             // The relay's two files must agree on more than these options would.
             if wiring == .direct { totem += drawn?.totemOptions ?? [] }
             if wiring == .behindRelay { totem += ["netmtu: 8000"] + Self.section("interface", ["mcastport: 5407"]) }
@@ -136,7 +153,8 @@ struct Trial: Sendable, Hashable {
             Self.section("quorum", ["provider: corosync_votequorum"] + quorumSettings),
             Self.section("logging", ["to_stderr: yes", "to_syslog: no", "timestamp: on"]),
         ]
-        return sections.joined().map { $0 + "\n" }.joined()
+        let system = settings?.systemLines ?? []
+        return (sections + (system.isEmpty ? [] : [Self.section("system", system)])).joined().map { $0 + "\n" }.joined()
     }
 
     private static func section(_ name: String, _ lines: [String]) -> [String] {

@@ -12,7 +12,7 @@ package struct KnownResults: Sendable {
     /// 1 if the file names none.
     private var format = Self.currentFormat
 
-    private static let currentFormat = 3
+    private static let currentFormat = 4
     /// The cases that came with each format.
     private static let addedCases: [Int: Set<CompatCase>] = [
         2: [.cfgKill, .cfgShutdown, .keyChange, .votes, .cancelWait, .quorumDevice, .groupLeave, .partialMessages],
@@ -21,9 +21,12 @@ package struct KnownResults: Sendable {
             .pacemakerFencing, .messageSizes, .killMidMessage, .killInSync, .restartOrder, .lateJoins, .staleClient,
             .groupRejoin, .seeded,
         ],
+        4: [.idle, .retransmitBurst],
     ]
     /// Earlier formats have no `restricted`, and come from runs that skipped a feature which a build lacked.
     private static let firstFormatWithRules = 3
+    /// Earlier formats call a new build defective if its packets merely do not fit the decoder's layouts.
+    private static let firstFormatWithOwnLayouts = 4
     private static let words = ["pass", "restricted", "incompatible", "defect", "refused", "unsupported", "flaky"]
 
     package init(contentsOf path: String) throws { try self.init(yaml: LibraryFile.text(path), file: path) }
@@ -73,6 +76,11 @@ package struct KnownResults: Sendable {
     /// A case that the file predates is judged as if there were no file, unless it only repeats the result of `form`.
     func allows(_ result: CellResult) -> Bool {
         if allows(result.verdict, of: result.cell.name) { return true }
+        if format < Self.firstFormatWithOwnLayouts, result.verdict == .incompatible,
+            allows(.defect(of: [result.cell.pair.new.build.name]), of: result.cell.name)
+        {
+            return true
+        }
         let scenario = result.cell.scenario
         let isNamed = entries.contains { $0.pattern.contains(scenario.rawValue) }
         let isNewCase = !isNamed && Self.addedCases.contains { $0.key > format && $0.value.contains(scenario) }

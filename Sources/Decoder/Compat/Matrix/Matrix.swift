@@ -27,6 +27,8 @@ struct Cell: Sendable, Hashable {
     var representative: BuildRole
     /// Of the case `seeded`.
     var seed: UInt64?
+    /// Of the profile `config`.
+    var settings: UserSettings?
 
     var trial: Trial {
         Trial(
@@ -35,7 +37,8 @@ struct Cell: Sendable, Hashable {
             scenario: scenario,
             profile: profile,
             representative: representative,
-            drawn: seed.map(DrawnCase.init)
+            drawn: seed.map(DrawnCase.init),
+            settings: settings
         )
     }
 
@@ -58,7 +61,10 @@ struct Cell: Sendable, Hashable {
             return "--build " + (isPlain ? argument : Shell.quoted(argument))
         }
         let options =
-            ["--profile \(profile.rawValue)", "--representative \(representative.rawValue)"]
+            [
+                settings.map { "--config \(Shell.word($0.path))" } ?? "--profile \(profile.rawValue)",
+                "--representative \(representative.rawValue)",
+            ]
             + (pair.isThroughRelay ? ["--relay"] : [])
         let what = seed.map { "--seeds \($0)" } ?? scenario.rawValue
         return (["ringbridge compat", what] + builds + options).joined(separator: " ")
@@ -73,6 +79,10 @@ package struct CellSelection: Sendable {
     package var profiles: [CompatProfile] = []
     package var representative: BuildRole?
     package var throughRelay = false
+    /// They replace the profiles.
+    package var settings: UserSettings?
+    /// Whether to add the quick set to `cases`.
+    package var isQuick = false
 
     package init() {}
 
@@ -95,19 +105,24 @@ package struct CellSelection: Sendable {
         guard !seeds.isEmpty || !cases.contains(.seeded) else {
             throw CompatError("the case seeded needs --seeds, as in --seeds 1..20")
         }
-        let cases = seeds.isEmpty ? cases : cases + [.seeded]
+        let cases = cases + (seeds.isEmpty ? [] : [.seeded]) + (isQuick ? Array(CompatCase.quickSet) : [])
         var cells: [Cell] = []
         for pair in pairs {
             let representatives = representative.map { [$0] } ?? (pair.old == pair.new ? [.old] : BuildRole.allCases)
             for scenario in CompatCase.allCases where cases.isEmpty || cases.contains(scenario) {
                 if cases.isEmpty, scenario.runsOnlyIfNamed { continue }
                 if cases.isEmpty, scenario.usesPacemaker, !pair.hasPacemaker { continue }
-                for profile in profiles.isEmpty
-                    ? scenario.defaultProfiles : scenario.profiles.filter({ profiles.contains($0) })
-                {
+                for profile in profiles(of: scenario) {
                     for seed in scenario == .seeded ? seeds.map(Optional.some) : [nil] {
                         cells += representatives.map {
-                            Cell(pair: pair, scenario: scenario, profile: profile, representative: $0, seed: seed)
+                            Cell(
+                                pair: pair,
+                                scenario: scenario,
+                                profile: profile,
+                                representative: $0,
+                                seed: seed,
+                                settings: settings
+                            )
                         }
                     }
                 }
@@ -117,5 +132,13 @@ package struct CellSelection: Sendable {
             throw CompatError("no case runs with these profiles; link-failure needs two-links, and key-change a key")
         }
         return cells
+    }
+
+    private func profiles(of scenario: CompatCase) -> [CompatProfile] {
+        if let settings { return scenario.runs(with: settings) ? [.config] : [] }
+        guard profiles.isEmpty else { return scenario.profiles.filter(profiles.contains) }
+        // A default build of upstream's main refuses to run without encryption.
+        return isQuick && !cases.contains(scenario)
+            ? [scenario == .linkFailure ? .twoLinks : .encrypted] : scenario.defaultProfiles
     }
 }

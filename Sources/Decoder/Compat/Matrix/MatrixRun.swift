@@ -40,6 +40,7 @@ package struct MatrixRun: Sendable {
         let builds = try builds.map { try $0.identified(program: program, in: output + "/probe") }
         let cells = try selection.cells(of: builds)
         for build in builds { progress("\(build.name): \(build.version) in \(build.location)".visible) }
+        for setting in selection.settings?.unused ?? [] { progress(setting.text.visible) }
         progress("\(cells.count) cells, \(jobs) at a time, into \(output)".visible)
 
         let runner = TrialRunner(output: output, program: program, timeout: .seconds(timeout))

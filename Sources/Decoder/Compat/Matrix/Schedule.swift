@@ -69,7 +69,15 @@ struct Schedule {
         for cell in cells {
             var result = CellResult(cell: cell, runs: runs[cell.trial] ?? [])
             if cell.pair.old != cell.pair.new {
-                result.controls = Self.controls(of: result).map { (build: $0.old.build.name, runs: controls[$0] ?? []) }
+                result.controls = Self.controls(of: result).map { trial in
+                    var runs = controls[trial] ?? []
+                    // A new build with a layout of its own is sound alone.
+                    for index in runs.indices
+                    where trial.old == cell.pair.new && runs[index].failure?.isOfLayout == true {
+                        runs[index].failure = nil
+                    }
+                    return (build: trial.old.build.name, runs: runs)
+                }
             }
             results[cell] = result
         }

@@ -19,6 +19,7 @@ struct TrialRunner: Sendable {
     func run(_ trial: Trial, in directory: String, command: String) -> RunRecord {
         if let limitation = trial.limitation { return RunRecord(failure: RunFailure(.unsupported, limitation)) }
         let start = ContinuousClock.now
+        let timeout = trial.timeout(timeout)
         let path = output + "/" + directory
         var record = RunRecord(directory: directory)
         do {
@@ -107,6 +108,7 @@ struct TrialRunner: Sendable {
         }
         for (build, traffic) in record.traffic where record.failure == nil {
             record.failure = traffic.wrongLength.map { RunFailure(.failed, "\(build) has sent \($0)") }
+            record.failure?.isOfLayout = true
         }
         let diagnosis = try Command.run([program.path, "analyze", capture] + keys.flatMap { ["--key", $0] }).lines
         try Files.write(diagnosis.map { $0 + "\n" }.joined(), to: path + "/analysis.txt")
@@ -139,5 +141,10 @@ struct TrialRunner: Sendable {
         if run.traffic.hasExchanged { expected.behaviour.messages = ["cpg.mcast"] }
         try Files.write(settings.yaml, to: path + "/fixture.yaml")
         try Files.write(expected.yaml, to: path + "/expected.yaml")
+        // The relay rewrites the packets, so no build alone could repeat them.
+        guard trial.new.wiring == .direct else { return }
+        let replay = Scenario.Case(scenario: trial.scenario, seed: trial.drawn?.seed, profile: trial.profile)
+        try Files.write(replay.line + "\n", to: path + "/" + FixtureRecording.scenarioFile)
+        try Files.write(trial.configuration(.direct, version: 1), to: path + "/" + FixtureRecording.configurationFile)
     }
 }

@@ -6,8 +6,8 @@ import WireFormat
 
 /// `ringbridge fixtures record`: plays the scenario of a fixture with another build, in the laboratory of `compat`.
 package struct FixtureRecording {
-    private static let scenarioFile = "scenario.txt"
-    private static let configurationFile = "corosync.conf"
+    static let scenarioFile = "scenario.txt"
+    static let configurationFile = "corosync.conf"
     private static let timeout = Duration.seconds(40)
     private static let nodeLimit = 16
 
@@ -15,6 +15,7 @@ package struct FixtureRecording {
     private let configuration: String
     private let addresses: [[String]]
     private let scenario: Scenario
+    private let settings: UserSettings?
 
     /// Reads the fixture's files.
     package init(of fixture: Fixture) throws {
@@ -40,38 +41,100 @@ package struct FixtureRecording {
         }
         let file = "\(fixture.directory)/\(Self.scenarioFile)"
         scenario = try Scenario(text: LibraryFile.text(file), file: file, addresses: addresses)
+        settings = try? UserSettings(text: configuration, path: path)
+    }
+
+    /// Whether the fixture runs over knet without a cipher, and so can get one.
+    package var canAddEncryption: Bool {
+        guard fixture.settings.dialect == "corosync-3", let settings else { return false }
+        let isEncrypted = settings["secauth"] == "on" || (settings["crypto_cipher"] ?? "none") != "none"
+        return (settings["transport"] ?? "knet") == "knet" && !isEncrypted
     }
 
     /// Leaves the capture, the key and the logs in `output`. Returns the fixture with that recording, or throws a
-    /// `BuildFailure`.
-    package func run(with build: Build, program: CompatProgram, output: String) throws -> Fixture {
+    /// `BuildFailure`. Encryption is added on request, or if the build refuses to run without it; `report` says so.
+    package func run(
+        with build: Build,
+        encrypts: Bool,
+        program: CompatProgram,
+        output: String,
+        report: (String) -> Void
+    )
+        throws -> Fixture
+    {
         guard build.kind != .ours else { throw CompatError("a fixture is recorded with corosync; name its prefix") }
+        guard !encrypts || canAddEncryption || !fixture.settings.keys.isEmpty && settings?.hasKey == true else {
+            throw CompatError(
+                "corosync 3 encrypts only over knet, which \(fixture.name) does not use; omit --encrypted"
+            )
+        }
         let output = URL(fileURLWithPath: output).path
         try MatrixRun.prepare(output)
         let build = try build.identified(program: program, in: output + "/probe")
+        let encrypts = encrypts && canAddEncryption
+        do {
+            return try record(with: build, encrypts: encrypts, program: program, output: output)
+        } catch let failure as BuildFailure where failure.isRefusal && !encrypts && canAddEncryption {
+            report("recording with encryption, because \(failure.reason)")
+            for name in Files.names(in: output) { try FileManager.default.removeItem(atPath: "\(output)/\(name)") }
+            return try record(with: build, encrypts: true, program: program, output: output)
+        }
+    }
+
+    private func record(with build: Build, encrypts: Bool, program: CompatProgram, output: String) throws -> Fixture {
+        // A second section adds to the first.
+        let encryption = encrypts ? "totem {\n\tcrypto_cipher: aes256\n\tcrypto_hash: sha256\n}\n" : ""
+        let trial = try scenario.compatCase.map { try makeTrial(of: $0, with: build, adding: encryption) }
         let side = Side(build: build, wiring: .direct, dialect: build.dialect)
         let layout = ClusterLayout(
             addresses: addresses.map { $0.map { $0 + ($0.contains(":") ? "/64" : "/24") } },
             hasCorosync2: side.hasCorosync2,
             profile: .defaults,
             configuration: { [configuration] _, version in
-                // A second section adds to the first.
-                configuration + (version == 0 ? "" : "totem {\n\tconfig_version: \(version)\n}\n")
+                configuration + encryption + (version == 0 ? "" : "totem {\n\tconfig_version: \(version)\n}\n")
             }
         )
         do {
-            let cluster = try Cluster(layout, directory: output, program: program, timeout: Self.timeout)
+            if let limitation = trial?.limitation { throw RunFailure(.unsupported, limitation) }
+            let timeout = trial?.timeout(Self.timeout) ?? Self.timeout
+            let cluster = try Cluster(trial?.layout ?? layout, directory: output, program: program, timeout: timeout)
             defer { cluster.end() }
-            try ScenarioRun(scenario, side: side, addresses: addresses, on: cluster).run()
-            return fixture.with(captures: [cluster.capturePath], keys: cluster.keyPaths)
+            if let trial {
+                try CaseRun(trial, on: cluster).run()
+            } else {
+                try ScenarioRun(scenario, side: side, addresses: addresses, on: cluster).run()
+            }
+            var recorded = fixture.with(captures: [cluster.capturePath], keys: cluster.keyPaths)
+            recorded.origin = encrypts ? .encryptedScenario : .scenario
+            return recorded
         } catch let failure as RunFailure {
             guard failure.kind != .laboratory else { throw CompatError(failure.reason) }
-            throw BuildFailure(reason: failure.reason)
+            throw BuildFailure(reason: failure.reason, isRefusal: failure.kind == .unsupported)
         }
+    }
+
+    /// The case with `build` on every node.
+    private func makeTrial(of stored: Scenario.Case, with build: Build, adding encryption: String) throws -> Trial {
+        let side = Side(build: build, wiring: .direct, dialect: min(build.dialect, fixture.settings.dialect))
+        var trial = Trial(
+            old: side,
+            new: side,
+            scenario: stored.scenario,
+            profile: stored.profile,
+            representative: .old
+        )
+        trial.drawn = stored.seed.map(DrawnCase.init)
+        if stored.profile == .config || !encryption.isEmpty {
+            trial.profile = .config
+            trial.settings = try UserSettings(text: configuration + encryption, path: settings?.path ?? "")
+        }
+        return trial
     }
 
     /// The build has not got through the scenario.
     package struct BuildFailure: Error {
         package var reason: String
+        /// Whether it has refused the configuration, or lacks what the case needs.
+        package var isRefusal: Bool
     }
 }

@@ -34,6 +34,19 @@ package struct Scenario: Equatable {
         var action: Action
     }
 
+    /// A case of `ringbridge compat`, which has steps that no action describes.
+    struct Case: Equatable {
+        var scenario: CompatCase
+        var seed: UInt64?
+        var profile: CompatProfile
+
+        fileprivate static let seedPrefix = "seed-"
+
+        var line: String { "case \(seed.map { "\(Self.seedPrefix)\($0)" } ?? scenario.rawValue) \(profile.rawValue)" }
+    }
+
+    /// It takes the place of all actions.
+    private(set) var compatCase: Case?
     /// The starts of the nodes that have formed their ring before the capture begins.
     private(set) var setup: [Action] = []
     /// In the order of their times.
@@ -50,6 +63,10 @@ package struct Scenario: Equatable {
         for (number, line) in zip(1..., text.split(separator: "\n", omittingEmptySubsequences: false)) {
             var words = Words(line.prefix { $0 != "#" }, place: "\(file):\(number)", addresses: addresses)
             guard let first = words.rest.popFirst() else { continue }
+            if first == "case", compatCase == nil {
+                compatCase = try words.compatCase()
+                continue
+            }
             if first == "before" {
                 let action = try words.action().action
                 guard case .start = action else { throw words.error("only `start` can come before the capture") }
@@ -66,7 +83,10 @@ package struct Scenario: Equatable {
             events += (0..<repeats).map { Event(time: .seconds(seconds) + interval * $0, action: action) }
         }
         events.sort { $0.time < $1.time }
-        guard events.contains(where: { $0.action == .end }) else {
+        guard compatCase == nil || events.isEmpty && setup.isEmpty else {
+            throw FixtureError(file, "has both a `case` and actions; remove either")
+        }
+        guard compatCase != nil || events.contains(where: { $0.action == .end }) else {
             throw FixtureError(file, "has no `end`; add a line such as `10 end`")
         }
     }
@@ -84,6 +104,17 @@ package struct Scenario: Equatable {
         }
 
         func error(_ reason: String) -> FixtureError { FixtureError(place, reason) }
+
+        mutating func compatCase() throws(FixtureError) -> Case {
+            let name = rest.popFirst() ?? ""
+            let seed = name.hasPrefix(Case.seedPrefix) ? UInt64(name.dropFirst(Case.seedPrefix.count)) : nil
+            let named = CompatCase(rawValue: String(name)).flatMap { $0 == .seeded ? nil : $0 }
+            guard let scenario = seed == nil ? named : .seeded, rest.count == 1,
+                let profile = CompatProfile(rawValue: String(rest[rest.startIndex])),
+                profile == .config || scenario.profiles.contains(profile)
+            else { throw error("name a case and one of its profiles; `ringbridge compat --list` has them") }
+            return Case(scenario: scenario, seed: seed, profile: profile)
+        }
 
         mutating func action() throws(FixtureError) -> (action: Action, repeats: Int, interval: Duration) {
             var repeats = 1

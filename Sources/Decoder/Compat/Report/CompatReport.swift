@@ -33,7 +33,7 @@ package struct CompatReport: Sendable {
             CompatCase.allCases.filter { scenario in results.contains { $0.cell.scenario == scenario } }
         }
         var profiles: [CompatProfile] {
-            CompatProfile.allCases.filter { profile in results.contains { $0.cell.profile == profile } }
+            (CompatProfile.allCases + [.config]).filter { profile in results.contains { $0.cell.profile == profile } }
         }
 
         var rules: [UpgradeRule] { Set(results.flatMap(\.rules)).sorted { $0.text < $1.text } }

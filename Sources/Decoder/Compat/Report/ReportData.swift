@@ -81,7 +81,7 @@ extension CompatReport {
                     wireNotes: diff.notes,
                     coverage: Coverage(section),
                     rules: section.rules,
-                    notTested: section.untested + Section.neverTested
+                    notTested: section.untested + section.neverTested
                 )
             }
             return try JSON.indented(

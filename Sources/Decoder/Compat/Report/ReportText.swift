@@ -84,7 +84,8 @@ extension CompatCase {
                 scenario.purpose.requirements.joined(separator: " "),
             ]
         }
-        return TextTable.lines([["case", "what happens", "default profiles", "requirements"]] + rows).map { $0 + "\n" }
-            .joined()
+        let quick = allCases.filter(quickSet.contains).map(\.rawValue).joined(separator: " ")
+        let table = TextTable.lines([["case", "what happens", "default profiles", "requirements"]] + rows)
+        return (table + ["", "--quick runs: \(quick)"]).map { $0 + "\n" }.joined()
     }
 }

@@ -1,13 +1,21 @@
+import Reporting
+
 extension CompatReport {
     /// What the matrix says nothing about, for at least one of its pairs.
     var untested: [String] {
         var named: Set<String> = []
-        return sections.flatMap(\.untested).filter { named.insert($0).inserted } + Section.neverTested
+        return sections.flatMap(\.untested).filter { named.insert($0).inserted } + (sections.first?.neverTested ?? [])
     }
 }
 
 extension CompatReport.Section {
-    static let neverTested = ["qnetd", "IPv6", "compression", "mixed byte orders", "counter wrap-around"]
+    /// What no other selection of cells would have tested either.
+    var neverTested: [String] {
+        let settings = results.first?.cell.settings
+        return (settings?.unused.map(\.name.visible) ?? []) + ["qnetd", "IPv6"]
+            + (settings?.compresses == true ? [] : ["compression"]) + ["mixed byte orders", "counter wrap-around"]
+    }
+
     /// More cases than this are counted instead of named.
     private static let namedCasesLimit = 4
 

@@ -153,6 +153,8 @@ struct SelectedValues: ~Copyable {
         last[Int(field)] = place
     }
 
+    var fields: [Int32] { (0..<values.count).map { values[$0].field } }
+
     /// The index of the first value of `field`, or -1.
     func firstPlace(of field: Int32) -> Int32 { Int(field) < first.count ? first[Int(field)] : -1 }
 

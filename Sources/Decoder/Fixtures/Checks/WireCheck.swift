@@ -12,12 +12,22 @@ struct WireCheck {
 
     private let stored: RecordedTraffic
     private let new: RecordedTraffic
+    private let changes: [WireChange]
+    /// A port or a compression that whoever made the capture may have chosen.
+    private let settings: [WireChange]
 
     init(stored: Fixture, new: Fixture) throws {
         let before = try RecordedTraffic.Cluster(of: stored)
         let after = try RecordedTraffic.Cluster(of: new)
         self.stored = try RecordedTraffic(of: stored, before.including(after))
         self.new = try RecordedTraffic(of: new, after.including(before))
+        let traffic = new.origin == .encryptedScenario ? self.new.traffic.withoutFormats : self.new.traffic
+        let found = WireComparison(
+            old: .init(build: "the stored build", traffic: self.stored.traffic),
+            new: .init(build: "the new build", traffic: traffic)
+        ).changes
+        settings = found.filter { $0.kind == .setting && new.origin == .unknown }
+        changes = found.filter { $0.kind != .setting || new.origin != .unknown }
     }
 
     private var missing: Set<String> { stored.traffic.messageNames.subtracting(new.traffic.messageNames) }
@@ -25,11 +35,7 @@ struct WireCheck {
 
     /// A fixture without a `behaviour` sets `requiresMessages`, because nothing else shows that its scenario was run.
     func outcome(requiresMessages: Bool) -> CheckOutcome {
-        let comparison = WireComparison(
-            old: .init(build: "the stored build", traffic: stored.traffic),
-            new: .init(build: "the new build", traffic: new.traffic)
-        )
-        let changes = comparison.changes.filter { $0.kind != .unknown || !misfits.contains($0.message) }
+        let changes = changes.filter { $0.kind != .unknown || !misfits.contains($0.message) }
         if !changes.isEmpty {
             let rest = changes.dropFirst(Self.shownChanges).map(\.message)
             let parts = changes.prefix(Self.shownChanges).map(Self.text) + Self.list("also changed", Set(rest))
@@ -43,14 +49,15 @@ struct WireCheck {
         guard !compared.isEmpty else { return .failed("the captures share no message of cman, Totem or knet") }
         let absent = missing.subtracting(Self.incidental).sorted().joined(separator: ", ")
         if requiresMessages, !absent.isEmpty {
-            return .failed("the new capture has no \(absent); check that it covers the fixture's whole scenario")
+            let cause = settings.first?.summary ?? "check that it covers the fixture's whole scenario"
+            return .failed("the new capture has no \(absent); \(cause)")
         }
         return .passed("\(compared.count) kinds of messages")
     }
 
     /// What could not be compared; nil if everything was.
     var omissions: String? {
-        var parts = Self.list("only in the stored capture", missing)
+        var parts = settings.map(\.summary) + Self.list("only in the stored capture", missing)
         parts += Self.list("only in the new one", new.traffic.messageNames.subtracting(stored.traffic.messageNames))
         parts += Self.list("outside the known layout in both", misfits)
         parts += Self.list("not covered", stored.otherProtocols.union(new.otherProtocols))

@@ -11,6 +11,18 @@ public struct Fixture: Sendable {
     /// The settings in the library, if `settings` names another recording of the scenario.
     var storedSettings: FixtureSettings?
 
+    /// How another recording was made.
+    package var origin = Origin.unknown
+
+    package enum Origin: Sendable {
+        /// Its ports and its compression may differ from the stored ones on purpose.
+        case unknown
+        /// With the fixture's own configuration.
+        case scenario
+        /// The same, but with a cipher.
+        case encryptedScenario
+    }
+
     /// Of the expectations, only `behaviour` applies to another recording.
     var isOtherRecording: Bool { storedSettings != nil }
 

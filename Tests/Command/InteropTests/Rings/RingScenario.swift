@@ -154,7 +154,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             case .quorum(let quorum, let nodes): self = .quorum(quorum, of: nodes)
             case .install, .restartQuickly, .joinStale, .reload, .request, .changeKey, .sendInParts, .setLoss,
                 .killDuringLoss, .killMidMessage, .killDuringSync, .replayJoins, .sendEverySize, .pacemaker, .overlap,
-                .wait, .freeze, .thaw:
+                .wait, .freeze, .thaw, .idle, .overflowRetransmitList:
                 preconditionFailure("only `ringbridge compat` can \(step)")
             }
         }

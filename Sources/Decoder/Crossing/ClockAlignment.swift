@@ -16,8 +16,10 @@ public enum ClockAlignment {
     private static let beginning = 200_000
     /// The size of the sample of all files together, and the least that one file adds to it.
     private static let sampleSize = (total: 8192, ofFile: 64)
-    /// Two records of one payload that lie further apart are different packets.
-    private static let greatestDelay = 20 * Span.millisecond
+    /// Two records of one payload that lie more nanoseconds apart are different packets.
+    private static let greatestDelay: Int64 = 20_000_000
+    /// Absurd times are clamped to this, so that sums and differences cannot overflow.
+    private static let latestTime: Int64 = 1 << 62 - 1 << 50
     /// So many packets must give the same offset, if only their payloads identify them.
     private static let fewestAgreeing = 6
 
@@ -57,7 +59,7 @@ public enum ClockAlignment {
                 let digests = decapsulator.withPayload(of: content, in: packet) {
                     Digests(unique: identity.number(of: content, $0), payload: payloads.digest(of: $0))
                 }
-                handle(digests, Sighting(time: Moment(time: packet.time).time, source: source))
+                handle(digests, Sighting(time: min(max(packet.time, 0), latestTime), source: source))
             }
             return false
         }

@@ -1,0 +1,35 @@
+internal import Fixtures
+
+/// Stored captures with their expected results, against which the capture of another build is verified.
+public struct FixtureLibrary: Sendable {
+    private let catalogue: FixtureCatalogue
+
+    /// The library in `directory`, which has `fixtures` and `captures`, such as /usr/share/ringbridge/library.
+    public init(_ directory: String) { catalogue = FixtureCatalogue(directory: directory) }
+
+    /// Ringbridge's own library, in the checkout from which this module was built.
+    public static var bundled: FixtureLibrary {
+        // This file is Sources/Decoder/RingbridgeTesting/FixtureLibrary.swift.
+        FixtureLibrary("/" + #filePath.split(separator: "/").dropLast(4).joined(separator: "/"))
+    }
+
+    /// The names of its fixtures, such as `corosync-3/3.1.7-knet-stop`.
+    public func names() throws -> [String] { try catalogue.names() }
+
+    /// Does what `ringbridge fixtures verify` does. `name` may lack the dialect. With a `capture`, it verifies that
+    /// recording of the fixture's scenario instead of the stored one.
+    public func verify(_ name: String, against capture: Capture? = nil) throws -> Report {
+        let matches = try names().filter { $0 == name || $0.hasSuffix("/" + name) }
+        guard matches.count == 1 else {
+            let remedy = matches.isEmpty ? "`names()` lists them" : "use \(matches.joined(separator: " or "))"
+            throw UsageError("\(matches.isEmpty ? "no fixture is" : "several fixtures are") called \(name); \(remedy)")
+        }
+        let stored = try catalogue.fixture(matches[0])
+        let result = FixtureVerifier().verify(capture.map { stored.with(captures: $0.paths, keys: $0.keys) } ?? stored)
+        let failures = result.failures.map { "\($0.check): \($0.outcome.text)" }
+        guard !failures.isEmpty || result.skips.count < result.checks.count else {
+            return Report(verdict: .notChecked, failures: ["every check was skipped"], description: result.line)
+        }
+        return Report(verdict: failures.isEmpty ? .good : .bad, failures: failures, description: result.line)
+    }
+}

@@ -1,0 +1,46 @@
+import RingbridgeTesting
+import Testing
+
+@Suite struct LibraryTests {
+    private static let encrypted = "captures/corosync/3.1.7-knet-aes256-sha256-form.pcap.gz"
+    private let capture = Capture(Self.encrypted, keys: ["captures/corosync/keys/authkey-256.bin"])
+
+    @Test func fieldsHaveTheirDocumentedNames() throws {
+        let commit = try #require(capture.packets(matching: "totem.commit-token").last)
+        #expect(commit.message == "commit-token")
+        #expect(try commit.values(of: "totem.addr.nodeid") == [1, 2, 3])
+        #expect(try commit["udp.dstport"] == 5405)
+        #expect(try commit["dialect"] == "corosync-3")
+        #expect(try commit["cman.generation"] == nil)
+    }
+
+    /// Whatever a filter finds by a field, the packet has under that name.
+    @Test(arguments: ["totem.token_seq", "knet.link", "votequorum.votes", "ip.src"])
+    func aPacketHasExactlyTheFieldsThatAFilterFinds(name: String) throws {
+        let found = try capture.packets(matching: name).map(\.frame)
+        #expect(!found.isEmpty)
+        #expect(try capture.packets().filter { try $0[name] != nil }.map(\.frame) == found)
+    }
+
+    @Test func mistakesThrowInsteadOfMatchingNothing() throws {
+        let packet = try #require(capture.packets().first)
+        #expect(throws: (any Error).self) { try packet["totem.token_sequence"] }
+        #expect(throws: (any Error).self) { try capture.packets(matching: "totem.tokn") }
+        #expect(throws: (any Error).self) { try Capture(Self.encrypted).packets(matching: "totem.token") }
+        #expect(throws: (any Error).self) { try Capture("missing.pcap").packets() }
+        #expect(throws: (any Error).self) { try Capture().packets() }
+        #expect(throws: (any Error).self) { try FixtureLibrary.bundled.verify("knet-stop") }
+    }
+
+    @Test func aStoredFixturePasses() throws {
+        let report = try FixtureLibrary.bundled.verify("corosync-3/3.1.7-knet-stop")
+        #expect(report.verdict == .good, "\(report)")
+        #expect(report.failures == [])
+    }
+
+    @Test func aCaptureWithoutABridgeIsNotChecked() throws {
+        let report = try capture.crossing()
+        #expect(report.verdict == .notChecked)
+        #expect(!report.failures.isEmpty)
+    }
+}
