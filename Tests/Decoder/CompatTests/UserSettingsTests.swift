@@ -70,6 +70,16 @@ import TotemWire
         #expect(throws: (any Error).self) { try UserSettings(text: text, path: "/c.conf") }
     }
 
+    /// Upstream's main refuses the line `crypto_cipher: none`, even if a later one names a cipher.
+    @Test func anEncryptedRecordingHasNoLineThatTurnsEncryptionOff() throws {
+        let plain = "totem {\n\tcrypto_cipher: none\n  crypto_hash : none\n\tsecauth: off\n\ttoken: 900\n}"
+        let text = FixtureRecording.encrypted(plain)
+        #expect(!text.contains("none") && !text.contains("off"))
+        let settings = try UserSettings(text: text, path: "/c.conf")
+        #expect(settings["crypto_cipher"] == "aes256")
+        #expect(settings.token == 900)
+    }
+
     /// Any selection of the lines is refused, or else gives a valid file, in which each setting is used or named.
     @Test(arguments: 1...8 as ClosedRange<UInt64>) func noSettingIsDroppedSilently(seed: UInt64) throws {
         var random = RandomSource(seed: seed)

@@ -82,16 +82,16 @@ package struct FixtureRecording {
     }
 
     private func record(with build: Build, encrypts: Bool, program: CompatProgram, output: String) throws -> Fixture {
-        // A second section adds to the first.
-        let encryption = encrypts ? "totem {\n\tcrypto_cipher: aes256\n\tcrypto_hash: sha256\n}\n" : ""
-        let trial = try scenario.compatCase.map { try makeTrial(of: $0, with: build, adding: encryption) }
+        let configuration = encrypts ? Self.encrypted(configuration) : configuration
+        let trial = try scenario.compatCase.map { try makeTrial(of: $0, with: build, from: configuration) }
         let side = Side(build: build, wiring: .direct, dialect: build.dialect)
         let layout = ClusterLayout(
             addresses: addresses.map { $0.map { $0 + ($0.contains(":") ? "/64" : "/24") } },
             hasCorosync2: side.hasCorosync2,
             profile: .defaults,
-            configuration: { [configuration] _, version in
-                configuration + encryption + (version == 0 ? "" : "totem {\n\tconfig_version: \(version)\n}\n")
+            configuration: { _, version in
+                // A second section adds to the first.
+                configuration + (version == 0 ? "" : "totem {\n\tconfig_version: \(version)\n}\n")
             }
         )
         do {
@@ -113,8 +113,15 @@ package struct FixtureRecording {
         }
     }
 
+    /// The earlier settings must go: a build that requires encryption refuses `none` as soon as it reads that line.
+    static func encrypted(_ configuration: String) -> String {
+        let lines = configuration.split(separator: "\n", omittingEmptySubsequences: false)
+        let kept = lines.filter { $0.prefixMatch(of: /\s*(crypto_cipher|crypto_hash|secauth)\s*:/) == nil }
+        return kept.joined(separator: "\n") + "\ntotem {\n\tcrypto_cipher: aes256\n\tcrypto_hash: sha256\n}\n"
+    }
+
     /// The case with `build` on every node.
-    private func makeTrial(of stored: Scenario.Case, with build: Build, adding encryption: String) throws -> Trial {
+    private func makeTrial(of stored: Scenario.Case, with build: Build, from text: String) throws -> Trial {
         let side = Side(build: build, wiring: .direct, dialect: min(build.dialect, fixture.settings.dialect))
         var trial = Trial(
             old: side,
@@ -124,9 +131,9 @@ package struct FixtureRecording {
             representative: .old
         )
         trial.drawn = stored.seed.map(DrawnCase.init)
-        if stored.profile == .config || !encryption.isEmpty {
+        if stored.profile == .config || text != configuration {
             trial.profile = .config
-            trial.settings = try UserSettings(text: configuration + encryption, path: settings?.path ?? "")
+            trial.settings = try UserSettings(text: text, path: settings?.path ?? "")
         }
         return trial
     }
