@@ -19,11 +19,16 @@ def bytecode(installed: Installation) -> Path:
     return installed.directory / "bytecode"
 
 
+def install_client(layer: Path) -> None:
+    """Adds the ring's client to a layer."""
+    shutil.copytree(PACKAGE / "guest", layer / LIBRARY / "lab/bridged/guest")
+
+
 def install(directory: Path, package: Path | None) -> Installation:
     """Fills `directory` from a Debian package of Ringbridge, or else from this checkout and its test build."""
     installed = installation.install(directory, package)
     layer = directory / "layer"
-    shutil.copytree(PACKAGE / "guest", layer / LIBRARY / "lab/bridged/guest")
+    install_client(layer)
     bytecode(installed).mkdir()
     for service in SERVICES:
         script = layer / configuration.init_script_path(service).removeprefix("/")

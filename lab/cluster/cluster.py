@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import threading
+import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -210,6 +211,10 @@ class Cluster:
         # A boot that has begun holds the lock.
         with self.power:
             return
+
+    def request_fence(self, sender: Node, target: str) -> None:
+        """Does what guest/fence_lab does, for a sender that cannot reach the power switch."""
+        (self.laboratory.shared / "power" / f"{sender.host.name},{target},reboot,{time.monotonic_ns()}").touch()
 
     def _fence(self, sender: str, target: str, reboots: bool) -> None:
         numbers = {self.shape.name(number): number for number in range(1, QUORUM_SERVER)}

@@ -7,8 +7,9 @@ from pathlib import Path
 from lab.campaign import campaign, command
 from lab.campaign.campaign import Job
 from lab.campaign.trial import Result
-from lab.migration.cases import CASES, Case, drawn_cases
+from lab.migration.cases import CASES, LIVE_CASES, Case, drawn_cases
 from lab.migration.installation import install
+from lab.migration.kernels import system
 from lab.migration.run import Trial
 
 
@@ -22,7 +23,8 @@ def _options() -> argparse.Namespace:
     parser.add_output()
     parser.add_keep()
     options = parser.parse_and_check_lanes()
-    options.cases = parser.select(CASES if options.seed is None else drawn_cases(options.seed), options.names)
+    cases = CASES | LIVE_CASES if options.names or options.list else CASES
+    options.cases = parser.select(cases if options.seed is None else drawn_cases(options.seed), options.names)
     return options
 
 
@@ -31,6 +33,8 @@ def _conduct(options: argparse.Namespace, jobs: list[Job[Case]]) -> dict[str, Re
     program = "python3 -m lab.migration" + ("" if options.seed is None else f" --seed {options.seed}")
     with campaign.claim(output) as scratch:
         trial = Trial(install(scratch, options.package), options.keep)
+        if any(job.plan.has_live_kernels for job in jobs):
+            system.install(trial.installation)
         return campaign.conduct(
             jobs, trial.conduct, options.lanes, output, None, lambda job, _: f"{program} {job.name}"
         )

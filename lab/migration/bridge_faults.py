@@ -4,6 +4,7 @@ import contextlib
 import re
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import TypedDict
 
 from lab.cluster.waiting import wait_until
@@ -33,12 +34,12 @@ class Count(TypedDict):
     votes: dict[str, int]
 
 
-def _count(node: Server) -> Count | None:
+def _count(site: Site, node: Server) -> Count | None:
     script = "corosync-quorumtool" if node.upgraded else "cman_tool status; cman_tool nodes"
     row = r"^ *(\d+) +(\d+) " + ("" if node.upgraded else r" *\d+ +M ")
     # The node can lose its system at any time.
     with contextlib.suppress(OSError, LaboratoryError):
-        text = node.host.run("sh", "-c", script, timeout=2 * PERIOD).text
+        text = site.shell(node, script, timeout=2 * PERIOD).text
         votes = {member: int(number) for member, number in re.findall(row, text, re.M)}
         if votes and (needed := re.search(r"^Quorum: +(\d+)", text, re.M)):
             return Count(needed=int(needed[1]), votes=votes)
@@ -48,7 +49,7 @@ def _count(node: Server) -> Count | None:
 def note_votes(site: Site) -> dict[int, Count]:
     """Records the counts of the nodes that are members of either side."""
     with ThreadPoolExecutor() as pool:
-        answers = zip(site.servers, pool.map(_count, site.servers.values()), strict=True)
+        answers = zip(site.servers, pool.map(partial(_count, site), site.servers.values()), strict=True)
     counts = {number: count for number, count in answers if count}
     site.journal.record("votes", nodes=counts)
     return counts

@@ -14,6 +14,7 @@ class Course(StrEnum):
 
     UPGRADE = "upgrade"
     ROLLBACK = "rollback"
+    SECOND_ATTEMPT = "second-attempt"
     FAILED_START = "failed-start"
     FAILED_STOP = "failed-stop"
     SILENT_NODE = "silent-node"
@@ -64,6 +65,8 @@ class Case:
     """It replaces the course after the plan."""
     gets_quorum_device: bool = False
     tests_failover: bool = False
+    has_live_kernels: bool = False
+    """The old nodes are guests with the real daemons."""
     has_storage: bool = False
     """The services are PostgreSQL and Apache on HA-LVM. The remaining settings need that."""
     variant: Variant = Variant.PLAIN
@@ -82,6 +85,7 @@ class Case:
             + ", with two votes for node1" * self.has_heavy_node
             + ", to a quorum device" * self.gets_quorum_device
             + ", with the failover test" * self.tests_failover
+            + ", with live kernels" * self.has_live_kernels
             + ", with HA-LVM" * self.has_storage
             + "".join(f", {mistake.name} on the {which} node" for which, mistake in mistakes.items() if mistake)
         )
@@ -147,6 +151,8 @@ CASES = {
         for course in (Course.LATE_CCSD, Course.KILLED_PUBLISHER, Course.RESET_WHILE_PUBLISHING, Course.LOST_BRIDGE)
     },
 }
+LIVE_CASES = {"live-second-attempt": Case(Generation.RHEL4, 3, Course.SECOND_ATTEMPT, has_live_kernels=True)}
+"""They need RINGBRIDGE_KERNEL."""
 
 
 def drawn_cases(seed: int) -> dict[str, Case]:

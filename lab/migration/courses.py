@@ -7,7 +7,8 @@ from typing import assert_never
 
 from lab.cluster.cluster import START_TIME
 from lab.cluster.waiting import wait_until
-from lab.driver.command import Line
+from lab.driver.administrator import DIRECTORY
+from lab.driver.command import WORKING_DIRECTORY, Line
 from lab.driver.server import Server
 from lab.harness import LaboratoryError
 from lab.migration import failover, handover_faults, publication_faults, vote_faults
@@ -28,9 +29,19 @@ Stage = Callable[[Administrator], Line]
 
 def follow(administrator: Administrator) -> None:
     """Takes a running old cluster through its case."""
-    course = administrator.site.case.course
+    site = administrator.site
     if not administrator.await_services(START_TIME):
         raise LaboratoryError("the old cluster does not start its services")
+    if site.case.course is Course.SECOND_ATTEMPT:
+        _move(administrator, Course.ROLLBACK)
+        site.workstation.host.run("sh", "-c", f"cd {WORKING_DIRECTORY} && mv {DIRECTORY} first-attempt")
+        _move(administrator, Course.UPGRADE, crossings=2)
+    else:
+        _move(administrator, site.case.course)
+
+
+def _move(administrator: Administrator, course: Course, crossings: int = 0) -> None:
+    """Follows one plan. The services have changed sides `crossings` times before."""
     administrator.plan()
     if fault := administrator.site.case.vote_fault:
         vote_faults.follow(administrator, fault)
@@ -40,17 +51,17 @@ def follow(administrator: Administrator) -> None:
     first_node, handovers = _stages(administrator, react)
     is_alone = administrator.site.case.nodes == 1
     expect(first_node(administrator), outcome="held", reason="point-of-no-return" if is_alone else "first-node")
-    administrator.checkpoint(upgraded=False, crossings=0)
+    administrator.checkpoint(upgraded=False, crossings=crossings)
     if not handovers:
         return
     if not is_alone:
         expect(handovers(administrator), outcome="held", reason="point-of-no-return")
-        administrator.checkpoint(upgraded=True, crossings=1)
+        administrator.checkpoint(upgraded=True, crossings=crossings + 1)
     if course in (Course.DEAD_NODE, Course.KILLED_PUBLISHER, Course.RESET_WHILE_PUBLISHING):
         return
     if course is Course.ROLLBACK:
         expect(administrator.drive("rollback"), outcome="rolled-back")
-        administrator.checkpoint(upgraded=False, crossings=2)
+        administrator.checkpoint(upgraded=False, crossings=crossings + 2)
     else:
         expect(administrator.drive("apply", "--past-point-of-no-return", react=react), outcome="upgraded")
         if faults:
@@ -58,7 +69,7 @@ def follow(administrator: Administrator) -> None:
         if administrator.site.case.tests_failover:
             failover.take_tour(administrator)
         _finish(administrator)
-        administrator.checkpoint(upgraded=True, crossings=1)
+        administrator.checkpoint(upgraded=True, crossings=crossings + 1)
     if administrator.site.case.is_bridged:
         note_votes(administrator.site)
     administrator.take_inventory()
@@ -83,7 +94,7 @@ def _finish(administrator: Administrator) -> None:
 def _stages(administrator: Administrator, react: Reaction | None) -> tuple[Stage, Stage | None]:
     """The first node, and all up to the point of no return."""
     match course := administrator.site.case.course:
-        case Course.UPGRADE | Course.ROLLBACK:
+        case Course.UPGRADE | Course.ROLLBACK | Course.SECOND_ATTEMPT:
             return _apply, _apply
         case Course.FAILED_START | Course.FAILED_STOP:
             return _apply, partial(handover_faults.fail_action, is_start=course is Course.FAILED_START)

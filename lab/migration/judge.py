@@ -177,10 +177,11 @@ def _quorum(evidence: Evidence) -> Iterator[str]:
             owner = [each.node for each in ledger.instances if each.first <= time][-1]
             if evidence.is_upgraded(owner, time) not in _independent_sides(evidence, latest):
                 yield f"needs-bridge: at {fault['phase']}, the side of {name} had no majority of its own"
-    if samples and (nodes := evidence.events("inventory")):
+    inventories = evidence.events("inventory") if samples else []
+    for time in (event["time"] for event in inventories if event["node"] == inventories[0]["node"]):
         original = ElementTree.fromstring(evidence.events("cluster-conf")[0]["text"]).iter("clusternode")
         votes = {each.attrib["nodeid"]: int(each.get("votes", 1)) for each in original}
-        last = [each for each in samples if each["time"] <= nodes[0]["time"]][-1]["nodes"]
+        last = [each for each in samples if each["time"] <= time][-1]["nodes"]
         if last != {node: {"needed": sum(votes.values()) // 2 + 1, "votes": votes} for node in votes}:
             yield f"leftover: the nodes count {last}"
 
@@ -196,6 +197,7 @@ def _settings(cluster_conf: str) -> list[str]:
 
 
 def _leftovers(evidence: Evidence) -> Iterator[str]:
+    nodes = {event["node"] for event in evidence.events("inventory")}
     for event in evidence.events("inventory"):
         node = event["node"]
         found = [*event["files"], *(f"{name} is disabled" for name in event["disabled"])]
@@ -206,11 +208,11 @@ def _leftovers(evidence: Evidence) -> Iterator[str]:
             found += [path for path in TEMPORARY_IN_CIB if cib.findall(path)]
             found += [key for key in ONLY_FOR_THE_BRIDGE if re.search(rf"^\s*{key}:", event["corosync_conf"], re.M)]
             found += event["units"]
-            if len(cib.findall("status/node_state[@join='member']")) != len(evidence.events("inventory")):
+            if len(cib.findall("status/node_state[@join='member']")) != len(nodes):
                 found.append("its Pacemaker lacks a node")
         else:
             files = [file["text"] for file in evidence.events("cluster-conf") if file["node"] == node]
-            if _settings(files[0]) != _settings(files[-1]):
+            if _settings(files[0]) != _settings(evidence.latest("cluster-conf", event["time"])[node]["text"]):
                 found.append("cluster.conf differs from the original")
         yield from (f"leftover: node{node}: {text}" for text in found)
 

@@ -5,6 +5,7 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
+from lab.bridged import administrator as bridged
 from lab.bridged.configuration import PASSWORD
 from lab.campaign.cluster import Stack
 from lab.campaign.trial import Outcome, Result, repeat_while_spoiled
@@ -17,6 +18,8 @@ from lab.migration import courses, judge
 from lab.migration.administrator import Administrator, Stuck
 from lab.migration.cases import Case
 from lab.migration.evidence import Evidence
+from lab.migration.kernels import judge as kernel_judge
+from lab.migration.kernels.site import KernelSite
 from lab.migration.site import Site
 from lab.migration.storage import judge as storage_judge
 from lab.migration.storage.configuration import SERVICES
@@ -41,7 +44,8 @@ class Trial:
     def _attempt(self, case: Case, directory: Path) -> Result:
         shutil.rmtree(directory, ignore_errors=True)
         with Laboratory(directory, case.shape.rings) as laboratory, Journal(directory) as journal:
-            site = (StorageSite if case.has_storage else Site)(case, self.installation, laboratory, journal)
+            kind = StorageSite if case.has_storage else KernelSite if case.has_live_kernels else Site
+            site = kind(case, self.installation, laboratory, journal)
             journal.record(
                 "case",
                 services=site.services,
@@ -58,7 +62,7 @@ class Trial:
                     else:
                         courses.follow(Administrator(site, directory))
                     journal.record("finished")
-                except (Stuck, LaboratoryError, OSError) as error:
+                except (Stuck, bridged.Stuck, LaboratoryError, OSError) as error:
                     journal.record("stuck", text=str(error))
         if case.has_storage:
             run = storage_judge.Run.read(directory)
@@ -68,6 +72,11 @@ class Trial:
             evidence = Evidence.read(directory)
             findings, figures = judge.findings(evidence), [judge.figures(evidence)]
             totals = judge.totals(evidence)
+        if case.has_live_kernels:
+            verdict = kernel_judge.judge(directory)
+            findings += verdict.findings
+            figures.append(verdict.summary)
+            totals |= verdict.totals
         findings += [f"kernel-crash: {text}" for text in fatal_packets(directory)]
         report_figures(damage=judge.damage(findings), **totals)
         return Result(Outcome.FAIL if findings else Outcome.PASS, findings + figures)

@@ -108,6 +108,10 @@ class Site(Cluster):
             bridge = self.add_host(BRIDGE, [both_sides, [f"{public_address(BRIDGE)}/24"]])
             bridge.upgraded = True
             self.boot(bridge)
+        self.start_old_cluster()
+
+    def start_old_cluster(self) -> None:
+        """All nodes have booted."""
         for task in (self.domain.step, self.manager.step, self._record_files):
             self.keep_doing(task)
         with ThreadPoolExecutor() as pool:
@@ -185,14 +189,19 @@ class Site(Cluster):
         if not node.services.start("sshd"):
             raise LaboratoryError(f"sshd does not start on {node.host.name}")
 
-    def shell(self, node: Server, script: str) -> Output:
+    def shell(self, node: Server, script: str, timeout: float = START_TIME) -> Output:
         """Runs a script at a node's console."""
-        return node.host.run("sh", "-c", script, timeout=START_TIME)
+        return node.host.run("sh", "-c", script, timeout=timeout)
+
+    @property
+    def init_script_loop(self) -> str:
+        """Starts the enabled init scripts of an old system."""
+        names = " ".join(self.case.generation.init_scripts)
+        return f"for name in {names}; do ! chkconfig $name || /etc/init.d/$name start; done"
 
     def run_init_scripts(self, node: Server) -> Output:
         """Completes the boot of an old system."""
-        names = " ".join(self.case.generation.init_scripts)
-        return self.shell(node, f"for name in {names}; do ! chkconfig $name || /etc/init.d/$name start; done")
+        return self.shell(node, self.init_script_loop)
 
     def crash(self, node: Server) -> None:
         """Cuts a node's power. Its fencing does not boot it."""
@@ -214,6 +223,10 @@ class Site(Cluster):
             self.shell(node, f"/etc/init.d/{name} stop")
         self.restart(node)
 
+    def take_snapshot(self, node: Server) -> None:
+        """Saves a running old system for its next boot."""
+        node.take_snapshot()
+
     def _hook(self, words: list[str]) -> Answer:
         hook, name = words[1:3]
         node = self.servers[int(name.removeprefix("node"))]
@@ -222,7 +235,7 @@ class Site(Cluster):
             self.journal.record("erase", node=node.number)
         with self.power:
             if hook == "snapshot":
-                node.take_snapshot()
+                self.take_snapshot(node)
             elif hook == "upgrade-system":
                 node.erase()
                 node.upgraded = True

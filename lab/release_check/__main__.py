@@ -69,7 +69,9 @@ def _options() -> argparse.Namespace:
     record.add_argument("name", metavar="CASE", help="a case, or a claim that has none")
     record.add_argument("outcome", choices=(Outcome.PASSED.value, Outcome.FAILED.value))
     record.add_argument("figures", nargs="*", type=_figure, metavar="FIGURE=NUMBER")
-    record.add_argument("--package", type=Path, required=True, metavar="DEB", help="the package that ran")
+    tested = record.add_mutually_exclusive_group(required=True)
+    tested.add_argument("--package", type=Path, metavar="DEB", help="the package that ran")
+    tested.add_argument("--commit", help="the commit whose test build ran")
     record.add_argument("--load", type=float, required=True, help="the highest load average")
     record.add_argument("--note", default="", help="the conditions, or the cause of a failure")
     record.set_defaults(action=_record_by_hand)
@@ -112,8 +114,11 @@ def _record_by_hand(options: argparse.Namespace) -> None:
     missing = claims.get(options.name, set()) - dict(options.figures).keys()
     if missing and options.outcome == Outcome.PASSED:
         raise LaboratoryError(f"add the figures {', '.join(sorted(missing))}")
-    with tempfile.TemporaryDirectory() as scratch:
-        tested = package.unpack(options.package, Path(scratch, "package"))
+    if options.commit:
+        tested = package.none(product.commit_of(options.commit))
+    else:
+        with tempfile.TemporaryDirectory() as scratch:
+            tested = package.unpack(options.package, Path(scratch, "package"))
     result = Result(
         options.name,
         Outcome(options.outcome),

@@ -90,6 +90,9 @@ def _driver() -> Iterator[Case]:
     for name, move in migration.CASES.items():
         parts = DRIVER | BRIDGE if move.is_bridged else DRIVER
         yield Case(f"migration/{name}", _lab("migration", PACKAGED, name), parts, move.nodes * MOVED_NODE_CORES, 30)
+    for name in migration.LIVE_CASES:
+        command = _lab("migration", PACKAGED, name)
+        yield Case(f"migration/{name}", command, DRIVER | BRIDGE, GUEST_CORES, 40, (Need.RINGBRIDGE_KERNEL,))
     for name, plan in driver.CASES.items():
         needs = COROSYNC2 * plan.layout.corosync2 + (Need.RINGBRIDGE_PACEMAKER,) * plan.layout.pacemaker1
         yield Case(f"driver/{name}", _lab("driver", PACKAGED, name), DRIVER | RELAY, DRIVEN_CORES, 30, needs)

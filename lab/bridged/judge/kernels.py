@@ -6,7 +6,7 @@ from lab.bridged.judge import Verdict, consoles, deliveries, describe, effects, 
 from lab.bridged.judge.evidence import Check, Evidence, Finding
 
 
-def _senders_are_members(evidence: Evidence) -> Iterator[Finding]:
+def senders_are_members(evidence: Evidence) -> Iterator[Finding]:
     """A kernel gives a sender that is no member a negative id."""
     for receiver, lines in evidence.traffic.items():
         for time, kind, words in lines:
@@ -27,7 +27,7 @@ RULES = (
     consoles.are_complete,
     consoles.show_no_harm,
     consoles.show_no_expulsion,
-    _senders_are_members,
+    senders_are_members,
     _votes_agree,
     messages.arrive_in_order,
     messages.flow_at_checkpoints,

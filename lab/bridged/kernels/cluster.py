@@ -1,6 +1,5 @@
 """A bridged cluster whose legacy nodes are guests with kernel cman. It has no services, and so no Pacemaker."""
 
-import time
 from functools import partial
 
 from lab.bridged import configuration
@@ -65,12 +64,8 @@ class KernelCluster(BridgedCluster):
     def start_guest(self, node: Node) -> None:
         """Boots the kernel on a node's host."""
         self.journal.record("guest", node=node.number, boot=node.boots)
-        machine = Machine(node, self._image, self.shape.legacy_address(node.number), partial(self._request_fence, node))
+        machine = Machine(node, self._image, self.shape.legacy_address(node.number), partial(self.request_fence, node))
         self.kernels[node.number] = Kernel(machine, node.number, self.shape)
-
-    def _request_fence(self, sender: Node, target: str) -> None:
-        # As guest/fence_lab of the reference cluster does.
-        (self.laboratory.shared / "power" / f"{sender.host.name},{target},reboot,{time.monotonic_ns()}").touch()
 
     def set_send_rate(self, node: Node, rate: float = 1 / traffic.PERIOD) -> None:
         """Sets how many messages a node's client sends per second."""

@@ -22,6 +22,8 @@ class Image:
     """The files in a directory that the hosts of the guests have too."""
 
     directory: Path
+    megabytes: int = 48
+    """The memory of a guest, which also holds its file system."""
 
     @property
     def kernel(self) -> Path:
@@ -34,32 +36,43 @@ class Image:
         return self.directory / "initramfs"
 
 
-def _named_directory() -> Path:
-    files = (KERNEL, COMPILER, *TOOLS)
+def named_directory(*contents: str) -> Path:
+    """The directory with the kernel, the compiler and `contents`."""
+    files = (KERNEL, COMPILER, *contents)
     name = os.environ.get(VARIABLE)
-    if not name or not all(Path(name, file).is_file() for file in files):
+    if not name or not all(Path(name, file).exists() for file in files):
         raise LaboratoryError(f"set {VARIABLE} to a directory with {', '.join(files)}: see live-kernels.md")
+    if not (shutil.which(QEMU) and shutil.which("cpio")):
+        raise LaboratoryError("the guests need the packages qemu-system-x86 and cpio")
     return Path(name).resolve()
 
 
 def build(directory: Path) -> Image:
     """Fills `directory`."""
-    source = _named_directory()
-    if not (shutil.which(QEMU) and shutil.which("cpio")):
-        raise LaboratoryError("the guests need the packages qemu-system-x86 and cpio")
+    source = named_directory(*TOOLS)
     image = Image(directory)
     root = directory / "root"
-    for path in ("bin", "dev", "etc", "proc", "var/run"):
-        (root / path).mkdir(parents=True)
-    shutil.copy(source / KERNEL, image.kernel)
+    add_programs(root)
     for tool in TOOLS:
         shutil.copy(source / tool, root / "bin")
-    for program in GUEST.glob("*.c"):
-        must(source / COMPILER, "-O1", "-Wall", "-Werror", "-o", root / "bin" / program.stem, program)
+    pack(root, image)
+    return image
+
+
+def add_programs(root: Path, *others: Path) -> None:
+    """Compiles the laboratory's programs and `others` into a guest's file system."""
+    for path in ("bin", "dev", "etc", "proc", "var/run"):
+        (root / path).mkdir(parents=True, exist_ok=True)
+    for program in (*GUEST.glob("*.c"), *others):
+        must(named_directory() / COMPILER, "-O1", "-Wall", "-Werror", "-o", root / "bin" / program.stem, program)
     (root / "bin/init").rename(root / "init")
+
+
+def pack(root: Path, image: Image) -> None:
+    """Writes the files of an image."""
+    shutil.copy(named_directory() / KERNEL, image.kernel)
     names = "".join(f"{path.relative_to(root)}\n" for path in sorted(root.rglob("*")))
     with image.initramfs.open("wb") as archive:
         subprocess.run(
             ["cpio", "--quiet", "-o", "-H", "newc"], input=names.encode(), stdout=archive, cwd=root, check=True
         )
-    return image

@@ -1,6 +1,7 @@
 """One boot of a guest in qemu: its network, its console, and the line to guest/init.c."""
 
 import contextlib
+import json
 import queue
 import subprocess
 import threading
@@ -13,35 +14,41 @@ from lab.bridged.guest import traffic
 from lab.bridged.judge.consoles import CRASH
 from lab.bridged.kernels.image import QEMU, Image
 from lab.cluster.node import Node
-from lab.harness import LaboratoryError
+from lab.harness import LaboratoryError, Output, run
 
 TUN = Path("/dev/net/tun")
-MEGABYTES = 48
 ANSWER_TIMEOUT = 60
 NETWORK = """
-tuntap add tap0 mode tap
-link add guest up type bridge
-link set eth0 master guest
-link set tap0 up master guest
+address flush dev eth{index}
+link set eth{index} address 52:54:00:00:{index:02x}:{node:02x}
+tuntap add tap{index} mode tap
+link add guest{index} up type bridge
+link set eth{index} master guest{index}
+link set tap{index} up master guest{index}
 """
 
 
 class Machine:
     """qemu is a process of the node's host, so the laboratory's power switch and cables apply to the guest."""
 
-    def __init__(self, node: Node, image: Image, address: str, fence: Callable[[str], None]) -> None:
-        """Returns when the guest takes commands. `fence` gets the name of each node that its fence agent is given."""
+    def __init__(self, node: Node, image: Image, address: str | None, fence: Callable[[str], None]) -> None:
+        """Returns when the guest takes commands. `fence` gets the name of each node that its fence agent is given.
+
+        The guest takes over the host's interfaces, with their hardware addresses. The first gets `address`.
+        """
         self.name = node.host.name
         self.floods: queue.Queue[str] = queue.Queue()
         """The lines of guest/flood.c."""
+        self.files: queue.Queue[str] = queue.Queue()
+        """The contents that guest/watch.c has reported."""
         self._fence = fence
+        self._line = threading.Lock()
         self._has_crashed = False
         self._answers: queue.Queue[tuple[int, list[str]]] = queue.Queue()
         self._traffic = traffic.Log(node.host.disk / traffic.LOG.removeprefix("/"))
         self._console = node.host.disk / f"var/log/console-{node.boots}.log"
-        node.host.configure_network("ip", "-batch", "-", given=NETWORK)
         pipe = subprocess.PIPE
-        command = [*node.host.enter, *_command(node.number, image, address)]
+        command = [*node.host.enter, *_command(image, address, _connect(node))]
         self._qemu = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True, errors="replace")
         for task in (self._follow_line, self._follow_console):
             threading.Thread(target=task, daemon=True).start()
@@ -53,6 +60,11 @@ class Machine:
     def run(self, command: str) -> str:
         """The output of a program, which has to succeed."""
         return self._require(f"run {command}")
+
+    def shell(self, script: str) -> Output:
+        """Runs one line of the shell, and discards its errors."""
+        code, text = self._ask(f"shell exec 2> /dev/null; {script}")
+        return Output(code, text, "")
 
     def succeeds(self, command: str) -> bool:
         """Runs a program."""
@@ -80,9 +92,10 @@ class Machine:
         if self._has_crashed:
             raise Stuck(f"the kernel of {self.name} has crashed")
         try:
-            print(line, file=self._qemu.stdin, flush=True)
-            code, lines = self._answers.get(timeout=ANSWER_TIMEOUT)
-        except (BrokenPipeError, queue.Empty):
+            with self._line:
+                print(line, file=self._qemu.stdin, flush=True)
+                code, lines = self._answers.get(timeout=ANSWER_TIMEOUT)
+        except (BrokenPipeError, ValueError, queue.Empty):
             raise Stuck(f"the guest of {self.name} does not answer `{line}`") from None
         return code, "\n".join(lines)
 
@@ -101,6 +114,8 @@ class Machine:
                     self._traffic.add(rest)
                 case "flood":
                     self.floods.put(rest)
+                case "file":
+                    self.files.put(rest)
                 case "fence":
                     self._fence(rest)
         with contextlib.suppress(BrokenPipeError):
@@ -115,13 +130,23 @@ class Machine:
                 self._has_crashed |= bool(CRASH.search(line))
 
 
-def _command(number: int, image: Image, address: str) -> list[str]:
+def _connect(node: Node) -> list[str]:
+    """Gives each interface of the host a tap, and returns qemu's options for them."""
+    options: list[str] = []
+    links = json.loads(run([*node.host.enter_network, "ip", "-json", "link", "show", "type", "veth"]).text)
+    for index, link in enumerate(sorted(links, key=lambda link: link["ifname"])):
+        node.host.configure_network("ip", "-batch", "-", given=NETWORK.format(index=index, node=node.number))
+        options += ("-netdev", f"tap,id=net{index},ifname=tap{index},script=no,downscript=no")
+        options += ("-device", f"e1000,netdev=net{index},romfile=,mac={link['address']}")
+    return options
+
+
+def _command(image: Image, address: str | None, networks: list[str]) -> list[str]:
     # The emulated time-stamp counter cannot be calibrated on a busy machine. `debug` shows every message of the kernel.
-    options = f"console=ttyS0 debug clock=pit ip={address}:::255.255.255.0::eth0:off"
+    options = "console=ttyS0 debug clock=pit" + (f" ip={address}:::255.255.255.0::eth0:off" if address else "")
     return [
-        *(QEMU, "-accel", "tcg", "-m", str(MEGABYTES), "-nodefaults", "-display", "none", "-no-reboot"),
+        *(QEMU, "-accel", "tcg", "-m", str(image.megabytes), "-nodefaults", "-display", "none", "-no-reboot"),
         *("-kernel", str(image.kernel), "-initrd", str(image.initramfs), "-append", options),
         *("-serial", "file:/dev/stderr", "-serial", "stdio"),
-        *("-netdev", "tap,id=net,ifname=tap0,script=no,downscript=no"),
-        *("-device", f"e1000,netdev=net,romfile=,mac=52:54:00:00:00:{number:02x}"),
+        *networks,
     ]
