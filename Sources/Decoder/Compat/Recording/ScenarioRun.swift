@@ -55,6 +55,10 @@ final class ScenarioRun {
 
     private func awaitRing() throws {
         let nodes = cluster.nodes.keys.sorted()
+        // Until the ring has formed, an exit is a refusal or a failure, whatever the node's version.
+        let versioned = nodes.filter { cluster.nodes[$0]?.mayEnd == true }
+        for node in versioned { cluster.nodes[node]?.mayEnd = false }
+        defer { for node in versioned { cluster.nodes[node]?.mayEnd = true } }
         for node in nodes {
             try cluster.ask {
                 let members = try cluster.nodes[node]?.member.report().members
