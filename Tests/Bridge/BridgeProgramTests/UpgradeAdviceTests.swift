@@ -49,7 +49,7 @@ import UpgradeModel
         let step = StatusTests.advice(status, circumstances).nextStep
         #expect(step.contains("switch it off, and only then run") == !lost.isFenced, "\(step)")
         #expect(step.contains("on node2, set `quorum_votes: 1`") == (lost.isFenced && !isDriven), "\(step)")
-        #expect(step.contains("`ringbridge upgrade apply --confirm-fenced node1`") == isDriven, "\(step)")
+        #expect(step.contains("`ringbridge upgrade apply DIRECTORY --confirm-fenced node1`") == isDriven, "\(step)")
         #expect(status.votes(of: status.nodes[1]) == 0)
         #expect(StatusText.render(status).contains("node2 has 0 instead of 1; quorum depends on node1"))
     }

@@ -17,6 +17,21 @@ import Testing
         return outcome.reason == .firstNode ? try cluster.insist { try $0.apply() } : outcome
     }
 
+    /// A real rgmanager has taken 12.7 s to reload.
+    @Test(arguments: shapes.filter(\.1.hasCCSD))
+    func noStopBreaksIntoAReload(_ method: UpgradePlan.Method, _ generation: CmanGeneration, size: Int) throws {
+        let cluster = TwoSidedCluster(method, size: size, generation: generation)
+        var published = 0.0
+        var gaps: [Double] = []
+        cluster.interceptor = { [unowned cluster] _, request in
+            if case .change(.shell(.activate)) = request { published = cluster.now }
+            if case .change(.shell(.stop)) = request { gaps.append(cluster.now - published) }
+            return nil
+        }
+        _ = try complete(cluster)
+        #expect(gaps.count >= 2 && gaps.allSatisfy { $0 > 12.7 }, "\(gaps)")
+    }
+
     /// The longer delay outlasts the other nodes' timers.
     @Test(arguments: [4.0, 60]) func oneNodeMayBeSlowToStopCCSD(delay: Double) throws {
         let cluster = TwoSidedCluster(.bridge, size: 4)

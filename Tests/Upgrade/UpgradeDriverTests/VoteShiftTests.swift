@@ -130,6 +130,18 @@ import UpgradeModel
         #expect(cluster.oldSide.version == version)
     }
 
+    @Test func aNodeThatIsCutOffButAnswersSSHGetsTheSameAdvice() throws {
+        let cluster = try justShifted()
+        cluster.interceptor = { node, request in
+            guard case .query(.readBridge) = request, node.name == "n1" else { return nil }
+            var report = BridgeReport()
+            report.unfenced = [3]
+            return .bridge(report)
+        }
+        let advice = try cluster.driver().status(isRunning: false).next
+        #expect(advice.contains("quorum depends on n3, which may only be cut off and still serve clients"))
+    }
+
     @Test(arguments: [[1, 1, 1], [1, 1, 1, 1, 1]], [false, true])
     func aRollbackNeedsNoBridge(votes: [Int], isHandedOver: Bool) throws {
         let cluster = cluster(votes)

@@ -9,7 +9,7 @@ extension StatusDocument {
         guard let shift = shiftedVotes else { return nil }
         let lost = fencing?.nodes.filter { shift.quorumDependsOn.contains($0.name) } ?? []
         guard let node = lost.first(where: { !$0.isFenced }) ?? lost.first else { return nil }
-        let apply = "`\(Shell.line(["ringbridge", "upgrade", "apply", "--confirm-fenced", node.name]))`"
+        let apply = "`\(Shell.line(["ringbridge", "upgrade", "apply", "DIRECTORY", "--confirm-fenced", node.name]))`"
         guard node.isFenced else {
             let confirmation = circumstances.isDriven ? apply : node.confirmation(config: circumstances.config)
             return (hearsOthers ? "" : "check the network of the bridge's host first; ")

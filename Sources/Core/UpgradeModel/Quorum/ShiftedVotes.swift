@@ -21,6 +21,7 @@ package struct ShiftedVotes: Codable, Sendable, Equatable {
 
     /// The advice while such a node is silent. Votes that were returned now could give both partitions quorum.
     package static func silence(of node: String, confirmation: String) -> String {
-        "quorum depends on \(node), which may only be cut off: switch it off, and only then run \(confirmation)"
+        "quorum depends on \(node), which may only be cut off and still serve clients: check its network; "
+            + "to go on without it, switch it off, and only then run \(confirmation)"
     }
 }

@@ -72,7 +72,12 @@ extension CmanMethod: MethodAdvice {
             obstacles.contains { $0.isOf(.unreachable) && $0.node == node.name }
         }
         let indispensable = shiftedVotes(in: snapshot)?.quorumDependsOn ?? []
-        let lines = silent.map { node in
+        // Such a node may be lost to the cluster's network, and still answer ssh.
+        let unfenced = snapshot.map(sides(of:))?.activeBridges.values.flatMap(\.unfenced) ?? []
+        let cutOff = state.oldNodes.filter {
+            indispensable.contains($0.name) && unfenced.contains($0.id) && !silent.contains($0)
+        }
+        let lines = (silent + cutOff).map { node in
             let name = Shell.word(node.name)
             guard !indispensable.contains(node.name) else {
                 let command = "`ringbridge upgrade apply --confirm-fenced \(name)`, which restores quorum"

@@ -159,7 +159,9 @@ final class CmanMethod: MethodProcedure {
         }
         try shiftVotes()
         for id in steps().map(\.id) {
-            try runWithTheirVotes(steps().filter { $0.id == id })
+            let next = steps().filter { $0.id == id }
+            awaitReload(before: next.first)
+            try runWithTheirVotes(next)
             if state.awaitsVoteShift { try shiftVotes() }
         }
     }

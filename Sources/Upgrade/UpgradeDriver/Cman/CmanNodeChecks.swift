@@ -13,7 +13,9 @@ extension CmanSnapshot {
     func margin(without node: UpgradePlan.Node, onRing: Bool = true) -> [Obstacle] {
         guard state.plan.method == .bridge else { return [] }
         let votes = state.cman[node].votes
-        let remedy = isUnbridged && !state.newNodes.isEmpty ? "start the bridge" : "bring all other nodes back"
+        let others = state.plan.nodes.filter { $0 != node }.reduce(0) { $0 + state.cman[$1].votes }
+        let absence = votes >= others ? "give it fewer votes than the other nodes have" : "bring all other nodes back"
+        let remedy = isUnbridged && !state.newNodes.isEmpty ? "start the bridge" : absence
         let loss = Obstacle(Problem(.noMargin, "would lose quorum without \(node.name): \(remedy)"))
         let old = obstacles(on: state.oldNodes.filter { $0 != node }) { report in
             guard let cman = report.membership, cman.members[node.name] != nil else { return [] }

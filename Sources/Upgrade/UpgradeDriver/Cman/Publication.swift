@@ -93,3 +93,23 @@ extension CmanState {
         return step
     }
 }
+
+extension CmanMethod {
+    /// rgmanager polls ccsd every 10 s. A real one has ended its reload up to 12.7 s after the update.
+    static let longestReload = 15.0
+    private static let publishingSteps: Set<UpgradeStep> = [
+        .publish, .removeNode, .addNode, .removeService, .restoreService,
+    ]
+
+    /// A SIGTERM breaks into a pending reload, as the signal in `Activation` does. rgmanager can then disable its
+    /// services, or leak a lock on which all nodes hang. The wait comes before the node's services stop or move.
+    func awaitReload(before next: Step?) {
+        guard let next, [.relocate, .stop].contains(next.id), progress.visit?.purpose == .upgrade,
+            !progress.isComplete(next), cman.generation.hasCCSD,
+            let latest = progress.history.last(where: { Self.publishingSteps.contains($0.step) })
+        else { return }
+        // The clock may have been set back since.
+        let rest = min(Self.longestReload, latest.time + Self.longestReload - site.now)
+        if rest > 0 { driver.sleep(rest) }
+    }
+}

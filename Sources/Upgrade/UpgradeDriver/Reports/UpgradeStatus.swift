@@ -145,7 +145,7 @@ extension Driver {
         let command = [
             method.circumstance(in: snapshot), "\(lead) \(nextCommand(on: snapshot, after: current)).",
         ]
-        let wayOut = method.adviceForLostNode(among: problems, on: snapshot)
+        let wayOut = method.adviceForLostNode(among: problems, on: snapshot)?.replacing("\n", with: " ")
         let advice = ((isRunning ? ["A driver is running."] : command) + [wayOut]).compactMap(\.self)
         return UpgradeStatus(
             cluster: plan.cluster,
