@@ -30,19 +30,25 @@ public struct Capture: Sendable {
 
     /// Calls `body` with each packet that matches a display filter, or else with all. Its memory is bounded.
     ///
-    /// It throws if packets are encrypted and no key decrypts any of them, because a filter would then match nothing.
+    /// It throws if no key decrypts any of the encrypted packets, or if there is a filter and the snap length has cut
+    /// packets short. A filter could otherwise miss what was sent.
     public func forEachPacket(matching filter: String? = nil, _ body: (Packet) throws -> Void) throws {
         var test = try filter.map { try DisplayFilter($0, catalogue: Packet.catalogue) }
         var values = NamedValues(Packet.catalogue)
         var encrypted = 0
         var hasDecrypted = false
+        var truncated = 0
         try dissect(selecting: values.selection) { packet in
             if packet.message.isEqual(to: "encrypted") {
                 encrypted += 1
             } else if packet.envelope != nil {
                 hasDecrypted = true
             }
+            if packet.isCut { truncated += 1 }
             if test?.admits(packet) != false { try body(Packet(packet, values: values.values(in: packet))) }
+        }
+        guard truncated == 0 || filter == nil else {
+            throw UsageError("the snap length has cut \(truncated) packets short; capture whole ones, or use no filter")
         }
         guard encrypted == 0 || hasDecrypted else {
             throw UsageError(

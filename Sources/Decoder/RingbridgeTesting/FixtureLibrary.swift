@@ -17,7 +17,7 @@ public struct FixtureLibrary: Sendable {
     public func names() throws -> [String] { try catalogue.names() }
 
     /// Does what `ringbridge fixtures verify` does. `name` may lack the dialect. With a `capture`, it verifies that
-    /// recording of the fixture's scenario instead of the stored one.
+    /// recording of the fixture's scenario instead of the stored one. It throws if a file cannot be read.
     public func verify(_ name: String, against capture: Capture? = nil) throws -> Report {
         let matches = try names().filter { $0 == name || $0.hasSuffix("/" + name) }
         guard matches.count == 1 else {
@@ -26,6 +26,8 @@ public struct FixtureLibrary: Sendable {
         }
         let stored = try catalogue.fixture(matches[0])
         let result = FixtureVerifier().verify(capture.map { stored.with(captures: $0.paths, keys: $0.keys) } ?? stored)
+        // Otherwise a test that expects `bad` would pass without its capture.
+        if let unread = result.failures.first(where: { $0.check == "files" }) { throw UsageError(unread.outcome.text) }
         let failures = result.failures.map { "\($0.check): \($0.outcome.text)" }
         guard !failures.isEmpty || result.skips.count < result.checks.count else {
             return Report(verdict: .notChecked, failures: ["every check was skipped"], description: result.line)

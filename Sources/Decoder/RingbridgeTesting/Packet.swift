@@ -50,7 +50,7 @@ public struct Packet: Sendable, CustomStringConvertible {
     public func values(of name: String) throws -> [Value] {
         if let found = values[name] { return found }
         guard NamedValues.hasValues(name, in: Self.catalogue) else {
-            throw UsageError("\(name) is no field; \(Self.catalogue.advice(for: name))")
+            throw UsageError("\(name) is no field with a value; `ringbridge fields` lists those")
         }
         return []
     }

@@ -32,6 +32,14 @@ import Testing
         #expect(throws: (any Error).self) { try FixtureLibrary.bundled.verify("knet-stop") }
     }
 
+    @Test func aMissingOrCutCaptureGivesNoAnswer() throws {
+        let missing = Capture("missing.pcap")
+        #expect(throws: (any Error).self) { try FixtureLibrary.bundled.verify("3.1.7-knet-stop", against: missing) }
+        let cut = Capture("Tests/Captures/token-snap68.pcap")
+        #expect(try !cut.packets().isEmpty)
+        #expect(throws: (any Error).self) { try cut.packets(matching: "cpg.mcast") }
+    }
+
     @Test func aStoredFixturePasses() throws {
         let report = try FixtureLibrary.bundled.verify("corosync-3/3.1.7-knet-stop")
         #expect(report.verdict == .good, "\(report)")
