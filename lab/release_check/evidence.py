@@ -36,6 +36,11 @@ class Releases:
         later = [release for release in self._commits if _numbers(release) > _numbers(result.version)]
         return f"between {result.version} and {later[0]}" if later else f"after {result.version}"
 
+    def rank(self, result: Result) -> tuple[list[int], bool]:
+        """Sorts a release before the builds that have followed it."""
+        name = self.name(result)
+        return (_numbers(name), False) if name in self._commits else (_numbers(result.version), True)
+
     def is_recent(self, result: Result) -> bool:
         return _numbers(result.version) >= _numbers(self.latest)
 
@@ -104,14 +109,28 @@ def _count(claim: Claim, total: int, judged: int, passed: int) -> list[str]:
     return sentences
 
 
+def _builds(claim: Claim, judged: Sequence[Result], releases: Releases) -> str:
+    """If the results come from several builds, these are listed oldest first, each with its number of cases."""
+    counts = Counter(
+        releases.name(result) + ", by hand" * (result.by_hand and not claim.by_hand)
+        for result in sorted(judged, key=lambda result: (releases.rank(result), result.by_hand))
+    )
+    if len(counts) == 1:
+        return next(iter(counts))
+    return "; ".join(
+        f"{count} case{'s' * (count > 1)} {'' if build.startswith(('between', 'after')) else 'with '}{build}"
+        for build, count in counts.items()
+    )
+
+
 def _row(claim: Claim, total: int, judged: Sequence[Result], releases: Releases) -> list[str]:
     failed = [result.case for result in judged if result.outcome is Outcome.FAILED]
     sentences = _count(claim, total, len(judged), len(judged) - len(failed))
     if claim.is_measurement or not failed:
         sentences += _sentences(claim.found, combine(result.figures for result in judged))
     sentences += _failures(failed)
-    builds = sorted({releases.name(result) + ", by hand" * (result.by_hand and not claim.by_hand) for result in judged})
-    return [f"**{claim.subject}.** {claim.tried}", " ".join(sentences), "; ".join(builds), _command(claim)]
+    builds = _builds(claim, judged, releases)
+    return [f"**{claim.subject}.** {claim.tried}", " ".join(sentences), builds, _command(claim)]
 
 
 def _coverage(cases: Sequence[Case], results: Mapping[str, Result], releases: Releases) -> list[str]:

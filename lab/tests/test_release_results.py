@@ -111,6 +111,22 @@ class RowTests(unittest.TestCase):
         ):
             self.assertEqual(releases.name(Result("a", Outcome.PASSED, commit=commit, version=version)), name)
 
+    def test_a_row_counts_the_cases_of_each_release_oldest_first(self) -> None:
+        releases = evidence.Releases("| 1.10.0 | bbbbbbb | x |\n| 1.9.0 | aaaaaaa | x |\n")
+        self.enterContext(mock.patch.object(evidence, "Releases", return_value=releases))
+        known = [
+            Result("migration/cutover-killed-driver", Outcome.PASSED, commit="ddddddd", version="1.10.0", by_hand=True),
+            Result("migration/cutover-failed-start", Outcome.PASSED, commit="bbbbbbb", version="1.10.0"),
+            Result("migration/cutover-dead-node", Outcome.PASSED, commit="bbbbbbb", version="1.10.0"),
+            Result("migration/rhel6-lost-quorum", Outcome.PASSED, commit="ccccccc", version="1.9.0"),
+            Result("migration/first-no-volume-list", Outcome.PASSED, commit="aaaaaaa", version="1.9.0"),
+        ]
+        self.assertIn(
+            "| 1 case with 1.9.0; 1 case between 1.9.0 and 1.10.0; 2 cases with 1.10.0; 1 case after 1.10.0, by hand |",
+            self.rows("one-owner", *known)[0],
+        )
+        self.assertIn("| 1.10.0 |", self.rows("one-owner", *known[1:3])[0])
+
 
 class FingerprintTests(unittest.TestCase):
     def commit(self, path, text):
