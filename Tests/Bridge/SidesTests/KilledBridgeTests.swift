@@ -30,10 +30,12 @@ import Testing
         return lab
     }
 
-    /// The datagrams up to the first proxy's CONFACK, in `whileProxiesJoin`. If its ENDTRANS is not acknowledged within
-    /// 4 s, a master with the kernel's rules hangs in mid-transition, whatever it receives later
-    /// (docs/protocol/cman-membership.md#b6).
-    private static let confirmed = 2
+    /// Whether the bridge has died when only the joining proxy had yet to acknowledge ENDTRANS. Unless it does so
+    /// within 4 s, a master with the kernel's rules hangs in mid-transition, as it does for a kernel that dies at that
+    /// moment (docs/protocol/cman-membership.md#b6).
+    private static func awaitsOnlyTheJoiner(_ lab: Lab) -> Bool {
+        lab.configuration.unfinishedJoin.map { $0.unanswered == [$0.joiner] } ?? false
+    }
 
     /// The time that a service manager needs to restart the bridge.
     private static let atOnce = Interval.milliseconds(200)
@@ -55,10 +57,12 @@ import Testing
 
     @Test(arguments: profiles, 0..<Sweep.parts)
     func whileProxiesJoin(profile: CmanConfiguration.Profile, part: Int) {
-        for datagrams in Sweep.values(0..<200, part) where profile != .kernel || datagrams != Self.confirmed {
+        for datagrams in Sweep.values(0..<200, part) {
             let lab = Self.divided(profile)
             lab.startBridge()
             lab.killBridge(afterSending: datagrams, on: .legacy)
+            guard lab.run(atMost: .seconds(60), until: { $0.bridge == nil }) else { return }
+            if profile == .kernel, Self.awaitsOnlyTheJoiner(lab) { continue }
             guard expectRecovery(lab, of: lab.nodes, after: Self.late, "\(profile) after \(datagrams)") else { return }
         }
     }
@@ -93,22 +97,31 @@ import Testing
         }
     }
 
-    /// The only moment at which a late bridge restart leaves the originals in need of repair. The documented repair
-    /// must suffice.
+    /// The moments that `whileProxiesJoin` leaves out, in which a late restart leaves the originals in need of repair.
+    /// The documented repair must suffice.
     @Test func aMasterThatHangsIsRestarted() throws {
-        let lab = Self.divided(.kernel)
-        lab.startBridge()
-        lab.killBridge(afterSending: Self.confirmed, on: .legacy)
-        try #require(lab.run(atMost: .seconds(60)) { $0.bridge == nil })
-        lab.run(for: Self.late)
-        lab.startBridge(seed: 99)
-        lab.run(for: .seconds(180))
-        let master = try #require(lab.legacy.keys.first { lab.node($0)?.state == .master }, "\(lab.description)")
-        lab.crash(master)
-        lab.run(for: .seconds(5))
-        lab.startLegacy(master, profile: .kernel)
-        #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: $0.nodes) }, "\(lab.description)")
-        #expect(lab.legacy.values.allSatisfy { !$0.ended }, "\(lab.description)")
+        var joiners: Set<UInt32> = []
+        for datagrams in 0..<200 {
+            let lab = Self.divided(.kernel)
+            lab.startBridge()
+            lab.killBridge(afterSending: datagrams, on: .legacy)
+            try #require(lab.run(atMost: .seconds(60)) { $0.bridge == nil })
+            guard let join = lab.configuration.unfinishedJoin else { continue }
+            if joiners == [4, 5], join.unanswered.isEmpty { break }
+            guard Self.awaitsOnlyTheJoiner(lab) else { continue }
+            joiners.insert(join.joiner)
+            lab.run(for: Self.late)
+            lab.startBridge(seed: 99)
+            // Before its CONFACK, the master has not yet counted on the proxy.
+            if lab.run(atMost: .seconds(180), until: { $0.agree(on: $0.nodes) }) { continue }
+            let master = try #require(lab.legacy.keys.first { lab.node($0)?.state == .master }, "\(lab.description)")
+            lab.crash(master)
+            lab.run(for: .seconds(5))
+            lab.startLegacy(master, profile: .kernel)
+            #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: $0.nodes) }, "\(datagrams): \(lab.description)")
+            #expect(lab.legacy.values.allSatisfy { !$0.ended }, "\(datagrams): \(lab.description)")
+        }
+        #expect(joiners == [4, 5])
     }
 
     @Test(arguments: profiles, 0..<Sweep.parts)
