@@ -99,9 +99,16 @@ def _driver() -> Iterator[Case]:
     for name in PATCHING_CASES:
         yield Case(f"patching/{name}", _lab("patching", PACKAGED, name), DRIVER | RELAY, DRIVEN_CORES, 30)
     yield Case("patching/playbook", f"scripts/setup playbook && {_lab('playbook')}", DRIVER, 1, 20)
-    for name, point in (("relay", 4), ("relay-rollback", 2), ("bridge", 3), ("cutover-rollback", 4)):
+    for name, course in {
+        "relay": "relay hand-over 4",
+        "relay-rollback": "relay-rollback hand-over 2",
+        "bridge": "bridge hand-over 3",
+        "cutover-rollback": "cutover-rollback hand-over 4",
+        "shifted": "shifted hand-over 3",
+        "shifted-rollback": "shifted hand-over 4 --rollback",
+    }.items():
         command = 'dpkg-deb -x "$RINGBRIDGE_RELEASE" "$OUTPUT" && '
-        command += _lab("releases", f'"$OUTPUT/usr/bin/ringbridge" {name} hand-over {point}')
+        command += _lab("releases", f'"$OUTPUT/usr/bin/ringbridge" {course}')
         yield Case(f"releases/{name}", command, ANY_METHOD, DRIVEN_CORES, 30, (Need.RINGBRIDGE_RELEASE,))
 
 

@@ -27,6 +27,8 @@ class Move:
     kills: tuple[tuple[str, str], ...]
     """The steps and their states at which the driver is killed, in order."""
     rolls_back_after: int | None = None
+    restarts_bridges: bool = False
+    """Whether the running bridges get the current build too, as docs/reference/versions.md advises."""
 
 
 def _kill(step: str, occurrence: int = 1) -> Fault:
@@ -56,6 +58,7 @@ CASES: dict[str, Case | Move] = {
     ),
     "bridge": Move(_BRIDGE, (("remove-service", "done"),)),
     "bridge-rollback": Move(_BRIDGE, (("remove-service", "started"), ("stop-service", "done")), 4),
+    "shifted": Move(_BRIDGE, (("shift-votes", "done"), ("validate", "done")), restarts_bridges=True),
     "cutover": Move(_WITH_CONVERTED_DATA, (("remove-service", "done"),)),
     "cutover-rollback": Move(_CUTOVER, (("remove-service", "started"), ("restore-service", "started")), 4),
 }

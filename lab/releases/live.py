@@ -19,6 +19,7 @@ from lab.migration import courses
 from lab.migration import installation as migration_installation
 from lab.migration import run as migration_run
 from lab.migration.administrator import Administrator as MigrationAdministrator
+from lab.migration.site import Site as MigrationSite
 from lab.migration.storage.course import Upgrade
 from lab.releases import moves
 from lab.releases.cases import Case, Move
@@ -43,6 +44,8 @@ def hand_over(case: Case | Move, release: Path, evidence: Path, point: int, curr
     def replace_program(site: AnySite, number: int, name: str) -> None:
         if number == point:
             _install(current, installation.program(site.installation))
+            if isinstance(case, Move) and case.restarts_bridges and isinstance(site, MigrationSite):
+                moves.restart_bridges(site, harness.run([str(current), "--version"]).text.strip())
             reached.append(name)
 
     # The hosts get the libraries of the program that this variable names, and a package's program has none.
