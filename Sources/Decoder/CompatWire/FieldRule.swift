@@ -56,8 +56,9 @@ enum FieldRule: Sendable {
                 "rtr_list.ring_id.rep": node, "rtr_list.ring_id.seq": atMost("ring_id.seq"),
                 "rtr_list.seq": atMost("seq"), "fcc": counter, "backlog": counter,
             ],
+            // A receiver only asks whether `encapsulated` is 1, so 0 does as well as the usual 2.
             "mcast": [
-                "encapsulated": within(1...2), "seq": positive, "totempg.version": same,
+                "encapsulated": within(0...2), "seq": positive, "totempg.version": same,
                 "totempg.msg_count": positive, "guarantee": overlapping,
             ],
             // A join that announces a leave has no node id in its header, and may list no processor.

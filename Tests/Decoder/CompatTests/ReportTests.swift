@@ -34,6 +34,13 @@ import Testing
         #expect(junit.contains("<system-out>step: form the ring\n]]&gt;&lt;/system-out&gt;[U+0]</system-out>"))
     }
 
+    @Test func junitFailsARunThatHasTestedNothing() throws {
+        let report = try Samples.report(try Samples.run { _ in RunFailure(.unsupported, "no such cipher") }.results)
+        #expect(report.exitStatus == 1)
+        #expect(report.junit.contains(#"errors="1" skipped="0""#))
+        #expect(report.junit.contains("no cell could be run; not tested: "))
+    }
+
     @Test func aFailedCellLeadsWithTheFirstDifferenceAsText() throws {
         let stock = try AlteredCapture()
         let keyOffset = 56

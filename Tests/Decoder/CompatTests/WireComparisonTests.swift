@@ -107,6 +107,12 @@ import WireFormat
         #expect(stock.compared(with: stock.changing("token") { $0 += [0, 0] }).protocolViolation == nil)
     }
 
+    @Test(arguments: [0, 3] as [UInt8]) func aPlainMessageMayBeMarkedWithZero(mark: UInt8) {
+        let offset = AlteredCapture.typeOffset + 1
+        let changed = stock.changing("mcast") { if $0[offset] == 2 { $0[offset] = mark } }
+        #expect(stock.compared(with: changed).protocolViolation?.field == (mark == 0 ? nil : "encapsulated"))
+    }
+
     @Test func aMessageMustHaveTheLengthThatItAnnounces() {
         let sizeOffset = 8
         #expect(stock.traffic.wrongLength == nil)

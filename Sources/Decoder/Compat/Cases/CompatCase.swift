@@ -141,7 +141,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .killInSync: ("a second failure interrupts the synchronisation", ["SVC-7.1-3", "SVC-7.2-5"])
         case .restartOrder: ("a restarted node becomes the representative", ["SRP-2-1", "SRP-3-3"])
         case .lateJoins: ("joins of earlier rings arrive again", ["SRP-2-2", "SRP-3-1"])
-        case .idle: ("no client sends, and the token timeout is the default", ["SRP-5.1-2"])
+        case .idle: ("no client sends, and the token timeout is not shortened", ["SRP-5.1-2"])
         case .retransmitBurst: ("a burst of loss fills the token's retransmit list", ["SRP-5.3-1"])
         case .staleClient: ("stale-config with a CPG client; runs only if named", ["SVC-7.2-4", "SVC-7.2-5"])
         case .groupRejoin: ("cpg_leave, then cpg_join on that handle; runs only if named", ["SVC-7.2-1", "SVC-7.2-2"])

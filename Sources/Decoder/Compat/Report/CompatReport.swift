@@ -140,7 +140,7 @@ package struct CompatReport: Sendable {
         return "\(result.verdict.text); expected \(known.expected(of: result.cell.name).joined(separator: " or "))"
     }
 
-    private var hasTestedNothing: Bool { known == nil && results.allSatisfy { $0.verdict == .unsupported } }
+    var hasTestedNothing: Bool { known == nil && results.allSatisfy { $0.verdict == .unsupported } }
 
     /// 0 if every result is accepted, 1 if not, and 2 if the laboratory has failed.
     package var exitStatus: Int32 {

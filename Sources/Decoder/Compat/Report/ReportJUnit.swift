@@ -15,14 +15,16 @@ extension CompatReport {
         for section in sections {
             lines.append(#"  <testsuite name="\#(PageText.html(section.pair.name))" \#(totals(section.results))>"#)
             lines += section.results.flatMap(testCase)
-            lines += ["    <system-out>\(Self.content(section.wireLines))</system-out>", "  </testsuite>"]
+            lines += [
+                "    <system-out>\(Self.content(section.wireLines + [conclusion]))</system-out>", "  </testsuite>",
+            ]
         }
         return (lines + ["</testsuites>"]).map { $0 + "\n" }.joined()
     }
 
-    /// A result that is accepted, but no pass, counts as skipped.
+    /// A result that is accepted, but no pass, counts as skipped. If all were, a server would show a failed run as good.
     private func outcome(of result: CellResult) -> Outcome? {
-        if result.verdict == .laboratoryFailure { return .error }
+        if result.verdict == .laboratoryFailure || hasTestedNothing { return .error }
         return !isAccepted(result) ? .failure : result.verdict == .pass ? nil : .skipped
     }
 
