@@ -38,6 +38,7 @@ HOOKS["f686aca"] = HOOKS["69dfc99"]
 HOOKS["5727242"] = HOOKS["69dfc99"]
 HOOKS["a8b5fba8"] = HOOKS["69dfc99"]
 HOOKS["b6413107"] = HOOKS["69dfc99"]
+HOOKS["a6b27f4d"] = HOOKS["69dfc99"]
 LATER_HOOKS = [*HOOKS.values()][-1]
 """Under a release that did not know one of these names, a site may have used it for any other script."""
 HOOK_FAILURE = 7
