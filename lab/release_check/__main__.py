@@ -31,11 +31,11 @@ UNRECORDED_LOGS = REPOSITORY / ".build/unrecorded"
 CASES = all_cases()
 
 
-def _positive(text: str) -> float:
+def _minutes(text: str) -> float:
     with contextlib.suppress(ValueError):
         if float(text) > 0:
             return float(text)
-    raise argparse.ArgumentTypeError(f"{text!r} is no positive number")
+    raise argparse.ArgumentTypeError(f"{text!r} is no positive number of minutes")
 
 
 def _figure(text: str) -> tuple[str, float]:
@@ -59,13 +59,12 @@ def _options() -> argparse.Namespace:
     gate.add_argument("--again", action="store_true", help="also run those that have")
     gate.set_defaults(action=_gate, minutes=math.inf)
     soak = actions.add_parser("soak", help="run the other cases: the failed, those never run, then the oldest")
-    soak.add_argument("--minutes", type=_positive, default=60, help="start no case after that time (default: 60)")
+    soak.add_argument("--minutes", type=_minutes, default=60, help="start no case after that time (default: 60)")
     soak.set_defaults(action=_soak)
     for each in (gate, soak):
         each.add_argument("names", nargs="*", metavar="CASE", help="with wildcards, or a claim (default: all)")
         each.add_argument("--list", action="store_true", help="print each case's state and command, and run nothing")
         each.add_argument("--package", type=Path, metavar="DEB", help="(default: that in dist/, built if necessary)")
-        each.add_argument("--cores", type=_positive, help="start cases for that many (default: this machine's)")
     record = actions.add_parser("record", help="enter the result of a run by hand")
     record.add_argument("name", metavar="CASE", help="a case, or a claim that has none")
     record.add_argument("outcome", choices=(Outcome.PASSED.value, Outcome.FAILED.value))
@@ -197,7 +196,7 @@ def _run(cases: list[Case], head: str, options: argparse.Namespace) -> None:
                     _record(Result(case.name, Outcome.NOT_RUN, note=_lack(case)))
         if tested:
             jobs = [selection.job_of(case, known.get(case.name)) for case in runnable]
-            Runner(tested, LOGS, _record, options.cores).run(jobs, options.minutes)
+            Runner(tested, LOGS, _record).run(jobs, options.minutes)
 
 
 def _report_blockers() -> bool:

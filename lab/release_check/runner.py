@@ -17,12 +17,14 @@ STAGGER = 3.0
 """Seconds between two starts, because clusters that boot at the same moment starve each other."""
 
 
+def _cores(job: Job) -> float:
+    """A second attempt gets twice the room, and the last has the machine to itself."""
+    attempt = len(job.discarded) + 1
+    return overload.CORES if attempt == ATTEMPTS else min(round(job.case.cores * attempt, 2), overload.CORES)
+
+
 class Runner:
-    def __init__(
-        self, package: Package, directory: Path, record: Callable[[Result], None], cores: float | None = None
-    ) -> None:
-        """`cores` is what the cases' shares may add up to. It does not change what counts as overload."""
-        self._capacity = cores or overload.CORES
+    def __init__(self, package: Package, directory: Path, record: Callable[[Result], None]) -> None:
         self._package = package
         self._directory = directory
         self._record = record
@@ -51,22 +53,17 @@ class Runner:
             for attempt in self._running:
                 attempt.wait()
 
-    def _cores(self, job: Job) -> float:
-        """A second attempt gets twice the room, and the last has the machine to itself."""
-        attempt = len(job.discarded) + 1
-        return self._capacity if attempt == ATTEMPTS else min(round(job.case.cores * attempt, 2), self._capacity)
-
     def _next_job(self) -> Job | None:
         """The first that waits. A later one may pass it only on cores that it will not need."""
         if not self._waiting:
             return None
-        taken = sorted(self._cores(attempt.job) for attempt in self._running)
-        room = self._capacity - sum(taken)
-        needed = self._cores(self._waiting[0])
+        taken = sorted(_cores(attempt.job) for attempt in self._running)
+        room = overload.CORES - sum(taken)
+        needed = _cores(self._waiting[0])
         if needed > round(room, 2):
             # Enough must be free for it once the largest of the running cases has ended.
             room = min(room, room + taken[-1] - needed)
-        return next((job for job in self._waiting if self._cores(job) <= round(room, 2)), None)
+        return next((job for job in self._waiting if _cores(job) <= round(room, 2)), None)
 
     def _watch(self) -> None:
         sample = overload.sample()

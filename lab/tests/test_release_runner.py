@@ -46,10 +46,9 @@ class RunnerTests(unittest.TestCase):
             raise KeyboardInterrupt
         return overload.Sample(stall=float(len(self.results) < self.stalled_runs), tasks=1)
 
-    def outcomes(self, *cases, tested=PACKAGE, cores=None, **limits):
+    def outcomes(self, *cases, tested=PACKAGE, **limits):
         self.results = []
-        jobs = [Job(each, 7) for each in cases]
-        runner.Runner(tested, self.directory, self.results.append, cores).run(jobs, **limits)
+        runner.Runner(tested, self.directory, self.results.append).run([Job(each, 7) for each in cases], **limits)
         return [result.outcome for result in self.results]
 
     def test_a_case_gets_the_package_and_only_the_variables_that_it_needs(self):
@@ -106,11 +105,6 @@ class RunnerTests(unittest.TestCase):
         alone = f"cd {self.directory}; mkdir busy && sleep 0.2 && rmdir busy"
         large = [case(alone, name, cores) for name, cores in (("c", 1.5), ("d", 9), ("e", 1))]
         self.assertEqual(self.outcomes(*small, *large), [Outcome.PASSED] * 5)
-
-    def test_more_cores_let_more_cases_start(self) -> None:
-        meet = "cd {}; touch {}; until [ -e {} ]; do sleep 0.01; done"
-        large = [case(meet.format(self.directory, own, other), own, cores=2) for own, other in ("ab", "ba")]
-        self.assertEqual(self.outcomes(*large, cores=4), [Outcome.PASSED] * 2)
 
     def test_no_case_starts_after_the_time_is_up(self):
         self.assertEqual(self.outcomes(case("sleep 2", cores=2), case("false", "b"), minutes=0.03), [Outcome.PASSED])
