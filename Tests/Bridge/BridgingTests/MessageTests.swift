@@ -64,6 +64,7 @@ import Testing
         bench.report(.operational(true), from: .totem)
         let orders = bench.orders(to: .totem)
         let sent = tags(orders)
+        try #require(sent.count == 2)
         #expect(orders == [.send(message(1, 0, [1]), sent[0]), .send(message(1, 0, [2]), sent[1])])
         bench.report(.ordered(from: 1, sent[0]), from: .totem)
         #expect(bench.orders(to: .legacy).isEmpty)
