@@ -46,8 +46,11 @@ def _run(scripts: list[str], directory: Path, environment: dict[str, str]) -> bo
 
 
 def _has_passed(report: Path) -> bool:
+    """A cell is `restricted` if it has passed, but upstream has a message that Debian's corosync lacks."""
     cells = list(ElementTree.parse(report).iter("testcase")) if report.exists() else []
-    return bool(cells) and all(cell.find(tag) is None for cell in cells for tag in ("failure", "error", "skipped"))
+    marks = [mark for cell in cells for tag in ("failure", "error", "skipped") for mark in cell.findall(tag)]
+    restricted = [mark for mark in marks if mark.tag == "skipped" and mark.attrib["message"].startswith("restricted")]
+    return bool(cells) and marks == restricted
 
 
 def main() -> int:
