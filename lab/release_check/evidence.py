@@ -33,6 +33,8 @@ class Releases:
                 return release
         if not result.version:
             return f"commit {result.commit[:7]}"
+        if _numbers(result.version) > _numbers(self.latest):
+            return f"a candidate for {result.version}"
         later = [release for release in self._commits if _numbers(release) > _numbers(result.version)]
         return f"between {result.version} and {later[0]}" if later else f"after {result.version}"
 

@@ -107,6 +107,7 @@ class RowTests(unittest.TestCase):
             ("aaaaaaa12345", "1.9.0", "1.9.0"),
             ("ccccccc12345", "1.9.0", "between 1.9.0 and 1.10.0"),
             ("ccccccc12345", "1.10.0", "after 1.10.0"),
+            ("ccccccc12345", "1.11.0", "a candidate for 1.11.0"),
             ("ccccccc12345", "", "commit ccccccc"),
         ):
             self.assertEqual(releases.name(Result("a", Outcome.PASSED, commit=commit, version=version)), name)
