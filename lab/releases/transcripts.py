@@ -17,6 +17,8 @@ from lab.releases.workstation import HOOKS, Workstation, workstation
 
 ENDS = ("finished", "rolled-back")
 MOST_COMMANDS = 20
+SHIFT = "all shift-votes"
+"""This step may move, because 1.0.0 took it too early for safety."""
 RESULT_KEYS = (
     "outcome",
     "reason",
@@ -286,7 +288,7 @@ def compare(old: Exchange, new: Exchange) -> Iterator[str]:
         yield f"result {new.result}, not {old.result}"
     yield from (f"no step {step}" for step in old.steps if step not in new.steps)
     listed = iter(new.listed)
-    if missing := next((step for step in old.listed if step not in listed), None):
+    if missing := next((step for step in old.listed if step not in (new.listed if step == SHIFT else listed)), None):
         yield f"{missing} is missing or out of order in {new.listed}"
     # Variables that the release did not set are left out.
     known = {name for call in old.hooks for name in re.findall(r" (RINGBRIDGE_\w+)=", call)}
