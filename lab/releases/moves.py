@@ -10,8 +10,11 @@ from lab.migration.site import Site
 from lab.releases.cases import Move
 
 MOST_POINTS = 12
-RESTART = """pid=$(systemctl show --property=MainPID --value ringbridge-bridge@upgrade)
-ringbridge bridge --config /etc/ringbridge/upgrade.yaml --restart && /proc/$pid/exe --version"""
+RESTART = """unit=ringbridge-bridge@upgrade
+if ringbridge bridge --config /etc/ringbridge/upgrade.yaml --restart 2>&1 | grep 'this is the standby bridge'; then
+    systemctl restart $unit
+fi
+/proc/$(systemctl show --property=MainPID --value $unit)/exe --version"""
 
 
 def restart_bridges(site: Site, version: str) -> None:
