@@ -214,16 +214,25 @@ class Administrator:
         self.run(cluster.side(upgraded=True)[0], "crm_resource", "--resource", service, *role)
         self.settle()
 
-    def settle(self) -> None:
-        """Waits until the healthy nodes work, and has the judge check that they do."""
+    def settle(self, *, needs_active_host: bool = False) -> None:
+        """Waits until the healthy nodes work, and has the judge check that they do.
+
+        With `needs_active_host`, the votes leave the standby bridge no majority, which must be the only problem.
+        """
         cluster = self._cluster
         observer = self._observer
         since = time.time()
         is_whole = len(cluster.healthy) == len(cluster.nodes)
         expects_health = is_whole and self._is_bridged and bool(cluster.side(upgraded=False))
 
+        def is_status_right() -> bool:
+            status = observer.status(since)
+            if needs_active_host:
+                return len(status.get("problems", [])) == 1 and bool(status.get("standby", {}).get("needsActiveHost"))
+            return status.get("problems") == []
+
         def has_settled() -> bool:
-            is_healthy = not expects_health or observer.status(since).get("problems") == []
+            is_healthy = not expects_health or is_status_right()
             return is_healthy and observer.do_services_run() and observer.do_messages_flow()
 
         time.sleep(RECENT)

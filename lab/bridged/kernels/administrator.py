@@ -110,9 +110,9 @@ class KernelAdministrator(Administrator):
             seen = cluster.votes_on(node)
             cluster.journal.record("tally", node=node.number, seen=seen._asdict(), right=right._asdict())
 
-    def settle(self) -> None:
+    def settle(self, *, needs_active_host: bool = False) -> None:
         """Also has the judge check the votes on every node, and that every console works."""
-        super().settle()
+        super().settle(needs_active_host=needs_active_host)
         self.tally(self._cluster.healthy)
         for node in self._cluster.side(upgraded=False):
             self._check_guest(node)
