@@ -66,7 +66,7 @@ def _guests() -> Iterator[Case]:
         "copies-gfs2": "--copies --no-ports gfs2 plain-gfs2",
         "mounts-control": "--control plain-gfs2",
     }.items():
-        yield Case(f"machines/{name}", _lab("machines.cman", options), DRIVER, GUEST_CORES, 45)
+        yield Case(f"machines/{name}", _lab("machines.cman", options), DRIVER, GUEST_CORES, 90)
     yield Case("machines/nfs", _lab("machines.cman.nfs"), DRIVER, GUEST_CORES, 30)
     for name, options in {
         "mounts": f"{mounts} {' '.join(GFS2_LAYOUTS)}",

@@ -43,6 +43,19 @@ class JudgeTests(unittest.TestCase):
         self.assertEqual(self.kinds(), [])
         self.assertIn("db paused for 30 s to Pacemaker on node2", list(judge.figures(self.evidence)))
 
+    def test_only_an_fsck_that_ran_can_show_damage(self):
+        self.evidence.events[-1] = Event(70, CLUSTER, Kind.FSCK, "4")
+        self.assertEqual(self.kinds(), ["fsck"])
+        self.evidence.events.pop()
+        self.assertEqual(self.kinds(), ["not-checked"])
+
+    def test_only_the_emulations_own_panic_spoils_a_run_without_damage(self):
+        self.evidence.log.append(Line(45, "node2", "RIP: 0033:gfs2_glock_nq+0x4b/0x87"))
+        self.assertFalse(judge.is_spoiled(self.evidence, ["stuck: a"]))
+        self.evidence.log.append(Line(45, "node2", "RIP: 0033:flush_tlb_mm+0x4b/0x87"))
+        self.assertTrue(judge.is_spoiled(self.evidence, ["stuck: a", "not-checked: b"]))
+        self.assertFalse(judge.is_spoiled(self.evidence, ["stuck: a", "both-sides: b"]))
+
     def test_storage_that_the_old_side_has_kept(self):
         self.evidence.log = [line for line in self.evidence.log if line.time != 20]
         self.assertEqual(self.kinds(), ["both-sides"] * 2)

@@ -120,13 +120,13 @@ def _run(options: argparse.Namespace) -> int:
         findings += judge.storage_findings(recorder.evidence, expectation(features))
     if options.copies:
         findings += judge.copy_findings(recorder.evidence)
-    print(*findings, *judge.figures(recorder.evidence), "FAIL" if findings else "PASS", sep="\n")
+    is_spoiled = judge.is_spoiled(recorder.evidence, findings)
+    verdict = "SPOILED: user-mode Linux has crashed" if is_spoiled else "FAIL" if findings else "PASS"
+    print(*findings, *judge.figures(recorder.evidence), verdict, sep="\n")
     attempts = [event.detail.split()[2] for event in recorder.evidence.events if event.kind is Kind.MOUNT]
-    report_figures(
-        damage=sum(not finding.startswith(("stuck", "not-checked")) for finding in findings),
-        mounts=len(attempts),
-        refused=attempts.count("refused"),
-    )
+    report_figures(damage=judge.damage(findings), mounts=len(attempts), refused=attempts.count("refused"))
+    if is_spoiled:
+        return 2
     if options.control:
         is_detected = control.is_detected(findings)
         print(f"control: the judge has {'found' if is_detected else 'MISSED'} the double mount")

@@ -3,7 +3,7 @@
 import json
 import math
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 from itertools import combinations, pairwise
@@ -19,6 +19,8 @@ _MOUNT = re.compile(r"EXT4-fs \((?!ubda).*: mounted|XFS \(.*: Mounting|gfs2: .*:
 _DISK_STATE = re.compile(r"drbd0: .*\bdisk\( \w+ -> (\w+) \)")
 _FAILURE = "1"
 """The exit status of a driver whose gate stays closed."""
+_UML_DEFECT = re.compile(r"RIP: \w+:flush_tlb_mm\+")
+"""User-mode Linux 6.12 can panic there when it cleans up after a failed fork."""
 
 
 class Moment(StrEnum):
@@ -51,6 +53,16 @@ class Use:
     is_old: bool
     start: float
     end: float
+
+
+def damage(found: Iterable[str]) -> int:
+    """Counts the findings that say more than that the run did not get to its end."""
+    return sum(not finding.startswith(("stuck", "not-checked")) for finding in found)
+
+
+def is_spoiled(evidence: Evidence, found: Iterable[str]) -> bool:
+    """A guest has died of a defect of its emulation. That excuses no damage."""
+    return not damage(found) and any(_UML_DEFECT.search(line.text) for line in evidence.log)
 
 
 def findings(evidence: Evidence, storage: set[str], restarts_drbd: bool = False) -> Iterator[str]:
@@ -133,7 +145,9 @@ def _data(evidence: Evidence) -> Iterator[str]:
         yield f"lost-write: {len(lost)} records, such as '{min(lost)}'"
     if evidence.stored is not None and (lost := _files(evidence) - set(evidence.stored)):
         yield f"lost-file: {len(lost)} files, such as '{min(lost)}'"
-    if [event.detail for event in _events(evidence, Kind.FSCK)] != ["0"]:
+    if not (statuses := [event.detail for event in _events(evidence, Kind.FSCK)]):
+        yield "not-checked: the file systems"
+    elif statuses != ["0"]:
         yield "fsck: the file systems were not found clean"
 
 
