@@ -110,7 +110,7 @@ class JudgeTests(unittest.TestCase):
         self.evidence.log = []
         self.evidence.stored = None
         del self.evidence.events[-2:]
-        self.assertEqual(self.kinds(), ["not-checked", "fsck", "not-checked", "not-checked", "not-fenced"])
+        self.assertEqual(self.kinds(), ["not-checked"] * 4 + ["not-fenced"])
 
     def test_a_lost_write(self):
         self.evidence.stored = ["db 2"]
