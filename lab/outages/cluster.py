@@ -169,10 +169,11 @@ class RecordedCluster(Cluster):
         self._started[node.number] = time.time()
         return super().start_corosync(node)
 
-    def start_stack(self, number: int) -> None:
-        """Starts corosync, and on a member Pacemaker too."""
+    def start_stack(self, number: int, ring: Iterable[int] = ()) -> None:
+        """Starts corosync, and on a member Pacemaker too, once the nodes in `ring` have formed one."""
         node = self.hosts[number]
         if self.start_corosync(node) and number in self.nodes:
+            self.await_ring(ring)
             node.services.start("pacemaker")
 
     def stop_stack(self, number: int) -> None:

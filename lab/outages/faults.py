@@ -500,11 +500,11 @@ class Fault:
         for other in set(path.parent.iterdir()) - {path}:
             other.unlink()
 
-    def _start_until(self, message: str) -> None:
+    def _start_until(self, message: str, ring: Iterable[int] = ()) -> None:
         """Starts the victim, and waits until a node logs that the fault has taken effect."""
         cluster = self._cluster
         known = len(cluster.syslog.entries)
-        cluster.start_stack(self._plan.victim)
+        cluster.start_stack(self._plan.victim, ring)
 
         def is_logged() -> bool:
             return any(re.search(message, entry.text) for entry in cluster.syslog.entries[known:])
@@ -551,4 +551,6 @@ class Fault:
         """The upgrade has enabled the service's own unit."""
         self._reinstall()
         self._cluster.nodes[self._plan.victim].host.run(AGENTS[0], "start")
-        self._start_until("active on 2 nodes")
+        # With a long token timeout, knet's links come up after the laboratory's short dc-deadtime. The victim would
+        # then elect itself, and stop its copy of the service for lack of quorum before another node has seen it.
+        self._start_until("active on 2 nodes", ring=[self._plan.victim, *self._others])
