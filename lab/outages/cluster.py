@@ -82,8 +82,9 @@ class RecordedCluster(Cluster):
         """Installs the host's files, and starts what runs beside the cluster stack."""
         plan = self.plan
         self.write_files(node.number)
-        # Pacemaker's restart would start corosync again, and so undo a fault before the ring has noticed it.
-        node.drop_in("pacemaker", "outage.conf", "Restart=no\n")
+        # Their restart would start corosync again, and so undo a fault before the ring has noticed it.
+        for unit in ("pacemaker", "corosync-qdevice"):
+            node.drop_in(unit, "outage.conf", "Restart=no\n")
         for agent in map(node.host.path, AGENTS):
             shutil.copy(agent, f"{agent}.real")
             shutil.copy(Path(__file__).with_name("guest") / "faulty-agent", agent)
