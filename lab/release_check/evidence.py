@@ -10,8 +10,9 @@ from fnmatch import fnmatchcase
 from lab.figures import Figures, combine
 from lab.harness import REPOSITORY, LaboratoryError
 from lab.release_check.case import Case
-from lab.release_check.claims import CLAIMS, GATE, STATED_FAILURES, Claim
+from lab.release_check.claims import CLAIMS, GATE, Claim
 from lab.release_check.results import Outcome, Result
+from lab.release_check.selection import excuse
 
 PAGE = REPOSITORY / "docs/evidence.md"
 VERSIONS = REPOSITORY / "docs/reference/versions.md"
@@ -90,9 +91,9 @@ def _command(claim: Claim) -> str:
     return claim.by_hand or f"`make {'release-check' if claim.gate else 'soak'} CASES={claim.id}`"
 
 
-def _failures(names: Sequence[str]) -> Iterator[str]:
-    for stated in dict.fromkeys(map(STATED_FAILURES.get, names)):
-        own = [f"`{name}`" for name in names if STATED_FAILURES.get(name) == stated]
+def _failures(failed: Sequence[Result]) -> Iterator[str]:
+    for stated in dict.fromkeys(map(excuse, failed)):
+        own = [f"`{result.case}`" for result in failed if excuse(result) == stated]
         yield f"**The case{'s' * (len(own) > 1)} {' and '.join(own)} failed.**"
         if stated:
             yield f'The [limits](limitations.md) admit this: "{stated}".'
@@ -126,7 +127,7 @@ def _builds(claim: Claim, judged: Sequence[Result], releases: Releases) -> str:
 
 
 def _row(claim: Claim, total: int, judged: Sequence[Result], releases: Releases) -> list[str]:
-    failed = [result.case for result in judged if result.outcome is Outcome.FAILED]
+    failed = [result for result in judged if result.outcome is Outcome.FAILED]
     sentences = _count(claim, total, len(judged), len(judged) - len(failed))
     if claim.is_measurement or not failed:
         sentences += _sentences(claim.found, combine(result.figures for result in judged))

@@ -63,9 +63,10 @@ def job_of(case: Case, earlier: Result | None) -> Job:
     return Job(case, kept or random.choice(FRESH_SEEDS))
 
 
+def excuse(failure: Result) -> str | None:
+    """The words by which the limits state this failure. A run without figures has failed before it was judged."""
+    return STATED_FAILURES.get(failure.case) if failure.figures and not failure.figures.get(DAMAGE) else None
+
+
 def blockers(results: Mapping[str, Result]) -> list[str]:
-    return [
-        name
-        for name, result in results.items()
-        if result.outcome is Outcome.FAILED and (name not in STATED_FAILURES or result.figures.get(DAMAGE))
-    ]
+    return [name for name, result in results.items() if result.outcome is Outcome.FAILED and not excuse(result)]

@@ -89,6 +89,12 @@ class RowTests(unittest.TestCase):
         self.assertIn("1 of the 2 passed. **The case `bridged/takeover` failed.**", row)
         self.assertNotIn("No service ran twice", row)
 
+    def test_only_a_judged_failure_is_called_admitted(self) -> None:
+        failed = Result("comparison/3+0-any-power", Outcome.FAILED, figures={"faults": 4, "no_worse": 3})
+        with mock.patch.dict(STATED_FAILURES, {failed.case: "words"}):
+            self.assertIn('admit this: "words"', self.rows("single-faults", failed)[0])
+            self.assertNotIn("admit this", self.rows("single-faults", replace(failed, figures={}))[0])
+
     def test_a_claim_without_a_result_is_only_listed_as_not_tested(self) -> None:
         self.assertEqual(self.rows("fuzz"), ["| Fuzzing | 1 of 1 | `make soak CASES=fuzz` |"])
 
@@ -220,6 +226,10 @@ class SelectionTests(unittest.TestCase):
         known = {name: Result(name, Outcome.FAILED, figures={"damage": name == "c"}) for name in "abc"}
         with mock.patch.dict(STATED_FAILURES, b="words", c="words"):
             self.assertEqual(selection.blockers(known | {"d": Result("d", Outcome.NOT_RUN)}), ["a", "c"])
+
+    def test_a_stated_failure_does_not_excuse_a_run_that_ended_before_its_judge(self):
+        with mock.patch.dict(STATED_FAILURES, a="words"):
+            self.assertEqual(selection.blockers({"a": Result("a", Outcome.FAILED)}), ["a"])
 
 
 class ResultFileTests(unittest.TestCase):
