@@ -512,9 +512,17 @@ class Fault:
         if not wait_until(is_logged, cluster.patience, period=0.5):
             raise SpoiledError(f"no node logs {message!r}")
 
+    def _join_until(self, message: str) -> None:
+        """Starts Pacemaker only in the whole ring.
+
+        With a long token timeout, knet's links come up after the laboratory's short dc-deadtime. The victim would then
+        elect itself, stop its services for lack of quorum, and perhaps lock the older nodes out.
+        """
+        self._start_until(message, ring=[self._plan.victim, *self._others])
+
     def _upgrade(self) -> None:
         self._reinstall()
-        self._start_until("Result of probe operation for writer")
+        self._join_until("Result of probe operation for writer")
 
     def _rejected_config(self) -> None:
         self._reinstall()
@@ -542,7 +550,7 @@ class Fault:
         """The upgrade goes on with the other nodes, which leaves the service no place."""
         self._reinstall()
         self._cluster.nodes[self._plan.victim].host.path(AGENTS[0]).unlink()
-        self._start_until("Result of probe operation for writer")
+        self._join_until("Result of probe operation for writer")
         for node in self._others:
             self._standby(node)
         time.sleep(AFTERMATH)
@@ -551,6 +559,4 @@ class Fault:
         """The upgrade has enabled the service's own unit."""
         self._reinstall()
         self._cluster.nodes[self._plan.victim].host.run(AGENTS[0], "start")
-        # With a long token timeout, knet's links come up after the laboratory's short dc-deadtime. The victim would
-        # then elect itself, and stop its copy of the service for lack of quorum before another node has seen it.
-        self._start_until("active on 2 nodes", ring=[self._plan.victim, *self._others])
+        self._join_until("active on 2 nodes")
