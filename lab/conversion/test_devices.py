@@ -5,10 +5,10 @@ It needs root, so `make test-conversion` runs it.
 
 import subprocess
 import tempfile
-import unittest
 import uuid
 
 from lab.harness import REPOSITORY
+from lab.old_python import WithPython2, WithPython3
 
 PROBE = REPOSITORY / "Sources/Upgrade/CmanTools/devices.py"
 # The probe sees no other device file. The loop device and all processes end with the namespaces.
@@ -38,11 +38,11 @@ HOLDERS = {
 }
 
 
-class DeviceTests(unittest.TestCase):
+class DeviceTests(WithPython3):
     def probe(self, situation: str, setup: str = SETUP, subject: str = "") -> tuple[int, str]:
-        script = f'{setup}{situation}\npython3 "$0" list "$1"'
+        script = f'python=$2\n{setup}{situation}\n"$python" "$0" list "$1"'
         command = ["unshare", "--mount", "--pid", "--fork", "bash", "-ec", script, str(PROBE)]
-        command.append(subject or str(uuid.uuid4()))
+        command += [subject or str(uuid.uuid4()), self.python]
         with tempfile.TemporaryDirectory() as work:
             result = subprocess.run(command, cwd=work, capture_output=True, text=True, check=False)
         return result.returncode, result.stdout + result.stderr
@@ -63,7 +63,7 @@ class DeviceTests(unittest.TestCase):
             cat $loop > /dev/null; loops="$loops $loop"
         done
         cp -a /dev/zero $loops dev; mount --bind dev /dev
-        contents() { for each in $device $loops; do python3 "$0" list $each identity | grep ^content; done; }
+        contents() { for each in $device $loops; do "$python" "$0" list $each identity | grep ^content; done; }
         contents; umount m; contents; exit"""
         setup = SETUP.replace("mount --bind dev /dev", "")
         output = self.probe(situation, setup)[1]
@@ -75,7 +75,7 @@ class DeviceTests(unittest.TestCase):
     def test_the_log_of_xfs_shows_an_unmount_that_leaves_the_superblock_alone(self) -> None:
         """This kernel has no XFS of version 4, so the test puts the earlier superblock back."""
         setup = SETUP.replace('8M disk; mkfs.ext4 -q -U "$1"', "320M disk; mkfs.xfs -q -m uuid=$1")
-        situation = """content() { python3 "$0" list $device identity | grep ^content; }
+        situation = """content() { "$python" "$0" list $device identity | grep ^content; }
         for round in $(seq 20); do
             for file in $(seq $round); do echo $round > m/$file; sync -f m; done
             dd if=$device of=before bs=128k count=1 iflag=direct status=none; content; umount m
@@ -105,3 +105,7 @@ class DeviceTests(unittest.TestCase):
             with self.subTest(body):
                 answer = self.probe(f"echo '{body}' > bin/blkid; chmod +x bin/blkid")
                 self.assertEqual(answer, (1, "`blkid` gives no answer\n"))
+
+
+class OldDeviceTests(WithPython2, DeviceTests):
+    pass

@@ -49,7 +49,7 @@ BLOCK = 4096
 # struct xfs_dsb and struct xlog_rec_header in fs/xfs/libxfs.
 XFS_MAGIC = "XFSB"
 XFS_GEOMETRY = ">4xI40xQ28xI8xI24xB"
-XFS_RECORD_MAGIC = "\xfe\xed\xba\xbe"
+XFS_RECORD_MAGIC = u"\xfe\xed\xba\xbe"  # fmt: skip
 # The links of udev and multipath that have a disk's NAA or EUI. Other serial numbers can differ between hosts.
 WWID_LINKS = ["/dev/disk/by-id/*", "/dev/mpath/*", "/dev/mapper/*"]
 WWID = re.compile(
