@@ -15,16 +15,16 @@ from lab.release_check.results import Outcome, Result
 from lab.release_check.selection import excuse
 
 PAGE = REPOSITORY / "docs/evidence.md"
-VERSIONS = REPOSITORY / "docs/reference/versions.md"
+CHANGELOG = REPOSITORY / "CHANGELOG.md"
 
 
 class Releases:
-    """Names the build of a result, from the table of releases."""
+    """Names the build of a result, from the changelog. An entry without a commit is not released yet."""
 
     def __init__(self, page: str) -> None:
-        rows = re.findall(r"^\| (\d+\.\d+\.\d+) \| ([0-9a-f]{7,}) \|", page, re.MULTILINE)
+        rows = re.findall(r"^## (\d+\.\d+\.\d+)\n\nCommit ([0-9a-f]{7,}),", page, re.MULTILINE)
         if not rows:
-            raise LaboratoryError(f"{VERSIONS} has no table of releases with their commits")
+            raise LaboratoryError(f"{CHANGELOG} has no release: write `Commit HASH, DATE.` below its heading")
         self._commits: dict[str, str] = dict(sorted(rows, key=lambda row: _numbers(row[0])))
         self.latest = list(self._commits)[-1]
 
@@ -163,7 +163,7 @@ def _untested(cases: Sequence[Case], results: Mapping[str, Result]) -> list[str]
 
 def render(page: str, cases: Sequence[Case], results: Mapping[str, Result]) -> str:
     """Replaces what stands between each `<!-- table NAME -->` and the next `<!-- end -->`."""
-    releases = Releases(VERSIONS.read_text(encoding="utf-8"))
+    releases = Releases(CHANGELOG.read_text(encoding="utf-8"))
     tables = {"coverage": _coverage(cases, results, releases), "untested": _untested(cases, results)}
     rows: dict[str, list[list[str]]] = {claim.table: [] for claim in CLAIMS if claim.table}
     for claim in CLAIMS:

@@ -28,7 +28,7 @@ class Move:
     """The steps and their states at which the driver is killed, in order."""
     rolls_back_after: int | None = None
     restarts_bridges: bool = False
-    """Whether the running bridges get the current build too, as docs/reference/versions.md advises."""
+    """Whether the running bridges get the current build too, as docs/upgrade/bridge.md advises."""
 
 
 def _kill(step: str, occurrence: int = 1) -> Fault:

@@ -74,6 +74,8 @@ class TrackedFileTests(unittest.TestCase):
 
 
 class RowTests(unittest.TestCase):
+    CHANGELOG = "## 1.11.0\n\nNot released.\n\n## 1.10.0\n\nCommit bbbbbbb, today.\n\n## 1.9.0\n\nCommit aaaaaaa, then."
+
     def rows(self, claim: str, *known: Result) -> list[str]:
         """The claim's row, and then its line under "Not tested", as far as it has them."""
         page = evidence.render(evidence.PAGE.read_text(), CASES, {result.case: result for result in known})
@@ -108,7 +110,7 @@ class RowTests(unittest.TestCase):
             self.assertEqual("failed" in row, outcome is Outcome.FAILED)
 
     def test_a_result_names_its_release(self) -> None:
-        releases = evidence.Releases("| 1.10.0 | bbbbbbb | x |\n| 1.9.0 | aaaaaaa | x |\n")
+        releases = evidence.Releases(self.CHANGELOG)
         for commit, version, name in (
             ("aaaaaaa12345", "1.9.0", "1.9.0"),
             ("ccccccc12345", "1.9.0", "between 1.9.0 and 1.10.0"),
@@ -119,7 +121,7 @@ class RowTests(unittest.TestCase):
             self.assertEqual(releases.name(Result("a", Outcome.PASSED, commit=commit, version=version)), name)
 
     def test_a_row_counts_the_cases_of_each_release_oldest_first(self) -> None:
-        releases = evidence.Releases("| 1.10.0 | bbbbbbb | x |\n| 1.9.0 | aaaaaaa | x |\n")
+        releases = evidence.Releases(self.CHANGELOG)
         self.enterContext(mock.patch.object(evidence, "Releases", return_value=releases))
         known = [
             Result("migration/cutover-killed-driver", Outcome.PASSED, commit="ddddddd", version="1.10.0", by_hand=True),

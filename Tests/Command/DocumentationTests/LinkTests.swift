@@ -105,7 +105,7 @@ import Testing
         }
     }
 
-    /// The packages have only the README and the user pages, so a link to any other file would be broken there.
+    /// The packages have only the README, the changelog and the user pages, so any other link would be broken there.
     @Test func installedPagesLinkOnlyToInstalledFiles() throws {
         for file in try checkout.writtenTexts() where file.path.hasSuffix(".md") && Self.isInstalled(file.path) {
             let folder = file.path.split(separator: "/").dropLast()
@@ -119,7 +119,7 @@ import Testing
     }
 
     private static func isInstalled(_ path: String) -> Bool {
-        path == "README.md" || (path.hasPrefix("docs/") && !path.hasPrefix("docs/internals"))
+        ["README.md", "CHANGELOG.md"].contains(path) || (path.hasPrefix("docs/") && !path.hasPrefix("docs/internals"))
     }
 
     /// Every page is in its index, and every module on the architecture page.
