@@ -129,7 +129,7 @@ groups:
           severity: warning
         annotations:
           summary: "The bridge on {{ $labels.instance }} refuses messages from the {{ $labels.side }} side: {{ $labels.reason }}"
-          description: "/usr/share/doc/ringbridge/docs/upgrade/bridge.md explains each reason."
+          description: "/usr/share/doc/ringbridge/docs/upgrade/bridge-messages.md explains each reason."
 
       - alert: RingbridgeMessagesWait
         expr: ringbridge_bridge_message_wait_seconds > 5

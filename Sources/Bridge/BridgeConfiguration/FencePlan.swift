@@ -28,7 +28,7 @@ package struct FencePlan: Sendable {
         let manual = "the bridge does not fence the last legacy node or the only upgraded one"
         switch settings.fencing.method {
         case .manual where place == nil:
-            let page = Documentation.path("docs/upgrade/bridge.md#fencing")
+            let page = Documentation.path("docs/upgrade/bridge-fencing.md")
             findings = [.warn(settings.place, manual, remedy: "add a fencing section (\(page))")]
         case .manual:
             findings = [.note(place, manual, remedy: "if such a node fails, power it off and confirm that")]

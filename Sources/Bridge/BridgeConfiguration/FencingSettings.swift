@@ -5,7 +5,7 @@ import LinuxRuntime
 import Reporting
 import TotemNode
 
-/// The section `fencing` of bridge.yaml (docs/upgrade/bridge.md#fencing).
+/// The section `fencing` of bridge.yaml (docs/upgrade/bridge-fencing.md).
 package struct FencingSettings: Sendable, Hashable {
     package enum Method: Sendable, Hashable {
         case manual

@@ -4,7 +4,7 @@ import LinuxRuntime
 import Reporting
 import WireFormat
 
-/// The section `standby` of bridge.yaml (docs/upgrade/bridge.md#the-standby-bridge).
+/// The section `standby` of bridge.yaml (docs/upgrade/standby-bridge.md).
 package struct StandbySettings: Sendable, Hashable {
     package struct Host: Sendable, Hashable {
         package var name: String

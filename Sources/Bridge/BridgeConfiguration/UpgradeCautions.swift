@@ -42,7 +42,7 @@ package enum UpgradeCautions {
                 "if all these nodes have been members at the same time, their kernels do not have this bug: "
                 + "set legacy.allowUnsafeSizes. "
                 + "Otherwise remove unused nodes from cluster.conf, "
-                + "or shorten the names (\(Documentation.path("docs/upgrade/bridge.md#unsafe-sizes")))"
+                + "or shorten the names (\(Documentation.path("docs/upgrade/bridge-messages.md#unsafe-sizes")))"
         )
     }
 

@@ -3,7 +3,7 @@ import Bridging
 import EngineKit
 import UpgradeModel
 
-/// Decides when the bridge fences a node (docs/upgrade/bridge.md#when-the-bridge-fences).
+/// Decides when the bridge fences a node (docs/upgrade/bridge-fencing.md#when-the-bridge-fences).
 ///
 /// A value without I/O. The caller passes in every membership change, calls `advance` at least once per `longestGap`,
 /// runs the attempt that it returns, and reports the result to `finish`. One attempt runs at a time, because many

@@ -36,7 +36,7 @@ package struct HostChecks {
 
     private var standby: [Finding] {
         guard let pair = settings.standby else {
-            let remedy = "add a standby section (\(Documentation.path("docs/upgrade/bridge.md#the-standby-bridge")))"
+            let remedy = "add a standby section (\(Documentation.path("docs/upgrade/standby-bridge.md")))"
             return [.note(nil, "none; if the bridge's host fails, the cluster is partitioned", remedy: remedy)]
         }
         let plan = FencePlan(settings)

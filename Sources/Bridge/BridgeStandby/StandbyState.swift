@@ -1,4 +1,4 @@
-/// What one bridge of a pair is doing (docs/upgrade/bridge.md#the-status-of-the-standby-bridge).
+/// What one bridge of a pair is doing (docs/upgrade/standby-bridge.md#the-status-of-the-standby-bridge).
 package enum StandbyState: String, Codable, Sendable, CaseIterable {
     case active
     /// It could swap roles now. Unless `StandbyMachine.needsActiveHost`, it could also take over.

@@ -1,6 +1,7 @@
 import BridgeStandby
 
-/// The failed nodes of a bridged cluster, and whether they are fenced (docs/upgrade/bridge.md#the-fencing-status).
+/// The failed nodes of a bridged cluster, and whether they are fenced
+/// (docs/upgrade/bridge-fencing.md#the-fencing-status).
 package struct FencingStatus: Codable, Sendable, Equatable {
     package enum Method: String, Codable, Sendable {
         case manual, agents, hook

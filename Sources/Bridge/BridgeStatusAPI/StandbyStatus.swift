@@ -1,6 +1,6 @@
 import BridgeStandby
 
-/// A pair of bridges, as one of them sees it (docs/upgrade/bridge.md#the-status-of-the-standby-bridge).
+/// A pair of bridges, as one of them sees it (docs/upgrade/standby-bridge.md#the-status-of-the-standby-bridge).
 package struct StandbyStatus: Codable, Sendable, Equatable {
     package enum Role: String, Codable, Sendable {
         case active, standby

@@ -81,7 +81,7 @@ public struct SideTraits: Sendable, Hashable {
 /// The timeouts and size limits of the bridge.
 public struct BridgeLimits: Sendable, Hashable {
     /// An acknowledgement is given after this even though the message is not ordered yet
-    /// (docs/upgrade/bridge.md#messages). The copy that arrives may be a kernel's last, 1 s before it gives up.
+    /// (docs/upgrade/bridge-messages.md). The copy that arrives may be a kernel's last, 1 s before it gives up.
     public var acknowledgeAfter = Interval.milliseconds(400)
     /// How long a proxy whose node has gone may take to send that node's remaining messages.
     public var drain = Interval.seconds(15)

@@ -1,6 +1,6 @@
 import EngineKit
 
-/// Gaps in a sender's messages (docs/upgrade/bridge.md#gaps).
+/// Gaps in a sender's messages (docs/upgrade/bridge-messages.md#gaps).
 ///
 /// A gap takes its place in the sender's queue. When its turn comes, the proxy hides the ports concerned, so that their
 /// clients see the sender leave. It shows them again as soon as the sender's messages can be carried.

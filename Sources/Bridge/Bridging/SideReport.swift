@@ -219,7 +219,7 @@ public struct SendTag: Sendable, Hashable {
     public init(_ number: UInt64) { self.number = number }
 }
 
-/// Why something was not carried across. Every one is counted (docs/upgrade/bridge.md#what-is-refused).
+/// Why something was not carried across. Every one is counted (docs/upgrade/bridge-messages.md#what-is-refused).
 public enum Refusal: String, Sendable, Hashable, CaseIterable {
     /// Its port is not mapped.
     case unmappedPort

@@ -1,4 +1,4 @@
-/// Maps cman ports to CPG groups, and defines the payload format in each (docs/upgrade/bridge.md#messages).
+/// Maps cman ports to CPG groups, and defines the payload format in each (docs/upgrade/bridge-messages.md).
 public struct PortMap: Sendable, Hashable {
     /// How a payload travels in a group.
     public enum Mapping: String, Sendable, Hashable, CaseIterable {

@@ -222,7 +222,7 @@ final class TotemMember: ClusterMember {
         return true
     }
 
-    /// A port's group, with the header of cman in front of every payload (docs/upgrade/bridge.md#messages).
+    /// A port's group, with the header of cman in front of every payload (docs/upgrade/bridge-messages.md).
     private func name(of channel: NodeCommand.Channel) -> String {
         switch channel {
         case .port(let port): "cman.\(port)"

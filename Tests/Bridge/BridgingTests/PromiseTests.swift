@@ -2,7 +2,7 @@ import Bridging
 import EngineKit
 import Testing
 
-/// The guarantees of docs/upgrade/bridge.md#messages under random behaviour of both sides.
+/// The guarantees of docs/upgrade/bridge-messages.md under random behaviour of both sides.
 @Suite struct PromiseTests {
     @Test(arguments: 1...60) func promisesHold(seed: Int) {
         var cluster = ScriptedCluster(seed: UInt64(seed))

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import TotemWire
 
-/// Clients see a sender leave wherever they miss its messages (docs/upgrade/bridge.md#gaps).
+/// Clients see a sender leave wherever they miss its messages (docs/upgrade/bridge-messages.md#gaps).
 @Suite(.slow) struct GapTests {
     /// Up to three kernels, and ring nodes 4 and 5. Nodes 1 and 4 broadcast four times a second.
     private final class Streams {

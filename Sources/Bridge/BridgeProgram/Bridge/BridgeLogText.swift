@@ -113,7 +113,8 @@ enum BridgeLogText {
         """
     }
 
-    /// The meaning and remedy of a refusal, if the operator can act on it (docs/upgrade/bridge.md#what-is-refused).
+    /// The meaning and remedy of a refusal, if the operator can act on it
+    /// (docs/upgrade/bridge-messages.md#what-is-refused).
     static func explain(_ refusal: Refusal) -> String {
         switch refusal {
         case .tooLarge: "; cman carries 1480 bytes at most: make the application split the message"

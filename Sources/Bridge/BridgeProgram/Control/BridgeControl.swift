@@ -38,7 +38,7 @@ package struct BridgeControl {
     /// Makes the standby the active bridge.
     package func handOver() throws -> String {
         guard let pair = try ask().standby else {
-            let page = Documentation.path("docs/upgrade/bridge.md#the-standby-bridge")
+            let page = Documentation.path("docs/upgrade/standby-bridge.md")
             throw Failure("the bridge has no standby: see \(page)")
         }
         let roles = "active on \(pair.peer), and \(pair.host) has the standby bridge"

@@ -37,7 +37,7 @@ package struct Passage: Sendable, Hashable {
         case invented
         case notChecked = "not-checked"
 
-        /// Whether the bridge has broken its promise (docs/upgrade/bridge.md#what-clients-can-rely-on).
+        /// Whether the bridge has broken its promise (docs/upgrade/bridge-messages.md#what-clients-can-rely-on).
         package var isFault: Bool {
             switch self {
             case .lost, .doubled, .reordered, .altered, .invented: true

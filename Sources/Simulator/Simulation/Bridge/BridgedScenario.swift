@@ -6,7 +6,7 @@ import TotemNode
 import TotemWire
 import VirtualNetworking
 
-/// Clusters halfway through an upgrade, checked against the bridge's guarantees (docs/upgrade/bridge.md#messages).
+/// Clusters halfway through an upgrade, checked against the bridge's guarantees (docs/upgrade/bridge-messages.md).
 public struct BridgedScenario: Scenario {
     public let name: String
     /// Native legacy members at the beginning.

@@ -3,7 +3,7 @@ import EngineKit
 import Sides
 
 /// What the applications of a bridged cluster saw of each other, for the invariant that no message is lost in silence
-/// (docs/upgrade/bridge.md#gaps).
+/// (docs/upgrade/bridge-messages.md#gaps).
 struct ClientViews {
     /// An event at a receiver that concerns one sending node.
     enum Sight: Equatable {
