@@ -5,19 +5,18 @@ import select
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
-import unittest
 from pathlib import Path
 
 from lab.harness import REPOSITORY
+from lab.old_python import WithPython2, WithPython3
 
 SCRIPT = REPOSITORY / "Sources/Upgrade/CmanTools/acknowledge_fencing.py"
 RECEIPT = "1700000000 receive_external from 1 len 40 victim nodeid 3\n"
 PATIENCE = 60
 
 
-class AcknowledgementTests(unittest.TestCase):
+class AcknowledgementTests(WithPython3):
     def setUp(self) -> None:
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.listener = self.enterContext(socket.socket(socket.AF_UNIX))
@@ -35,7 +34,7 @@ class AcknowledgementTests(unittest.TestCase):
             self.assertIn(path, source)
             source = source.replace(path, "socket")
         environment = {"PATH": f"{self.directory}:{os.defpath}"}
-        command = [sys.executable, "-c", source, generation, "3", "node3"]
+        command = [self.python, "-c", source, generation, "3", "node3"]
         return self.enterContext(
             subprocess.Popen(command, cwd=self.directory, env=environment, stderr=subprocess.DEVNULL)
         )
@@ -66,3 +65,7 @@ class AcknowledgementTests(unittest.TestCase):
                     self.assertEqual(node, 3)
                     connection.sendall(struct.pack("=4I8x", magic, version, 24 + len(body), command | 1 << 30) + body)
             self.assertEqual(script.wait(), status)
+
+
+class OldAcknowledgementTests(WithPython2, AcknowledgementTests):
+    pass

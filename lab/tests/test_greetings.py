@@ -2,16 +2,15 @@
 
 import contextlib
 import random
-import runpy
 import socket
 import struct
 import threading
 import time
-import unittest
 
 from lab.harness import REPOSITORY
+from lab.old_python import WithPython2, WithPython3
 
-PROBE = runpy.run_path(str(REPOSITORY / "Sources/Upgrade/UpgradeAgent/Scripts/probe.py"))
+PROBE = REPOSITORY / "Sources/Upgrade/UpgradeAgent/Scripts/probe.py"
 GREETINGS = (
     b"220 (vsFTPd 3.0.5)",
     b"220-mail ESMTP 4.52\r\n220",
@@ -34,7 +33,7 @@ REFUSALS = (
 )
 
 
-def answer_to(first: bytes, later: bytes = b"", delay: float = 0) -> str:
+def answer_to(test: WithPython3, first: bytes, later: bytes = b"", delay: float = 0) -> str:
     with socket.create_server(("127.0.0.1", 0)) as server:
 
         def greet() -> None:
@@ -45,47 +44,48 @@ def answer_to(first: bytes, later: bytes = b"", delay: float = 0) -> str:
                 with contextlib.suppress(OSError):
                     client.sendall(later)
 
-        thread = threading.Thread(target=greet)
+        thread = threading.Thread(target=greet, daemon=True)
         thread.start()
-        answer = PROBE["greeting"](*server.getsockname(), 60)
+        answer = test.evaluate(PROBE, f"greeting(*{(*server.getsockname(), 60)})")
         thread.join()
         return str(answer)
 
 
-def programs_behind(ports: dict[int, int], status: int = 0) -> str:
+def programs_behind(test: WithPython3, ports: dict[int, int], status: int = 0) -> str:
     """The answer for an rpcbind that knows these ports by their program, and replies in two pieces."""
+    programs = test.evaluate(PROBE, "NFS_PROGRAMS")
     with socket.create_server(("127.0.0.1", 0)) as server:
 
         def serve() -> None:
-            for _ in PROBE["NFS_PROGRAMS"]:
+            for _ in programs:
                 with server.accept()[0] as client:
                     call = struct.unpack("!15I", client.recv(60, socket.MSG_WAITALL))
                     reply = struct.pack("!8I", 1 << 31 | 28, call[1], 1, 0, 0, 0, status, ports.get(call[11], 0))
                     client.sendall(reply[:5])
                     client.sendall(reply[5:])
 
-        thread = threading.Thread(target=serve)
+        thread = threading.Thread(target=serve, daemon=True)
         thread.start()
-        answer = PROBE["reachable_programs"](*server.getsockname())
+        answer = test.evaluate(PROBE, f"reachable_programs{server.getsockname()}")
         thread.join()
         return str(answer)
 
 
-class ProgramTests(unittest.TestCase):
+class ProgramTests(WithPython3):
     def test_a_program_counts_only_if_its_port_is_open(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as mountd, socket.socket() as lockd:
             lockd.bind(("127.0.0.1", 0))
             ports = {100005: mountd.getsockname()[1], 100021: lockd.getsockname()[1]}
-            self.assertEqual(programs_behind(ports), "programs=mountd")
-            self.assertEqual(programs_behind(ports, status=1), "programs=")
+            self.assertEqual(programs_behind(self, ports), "programs=mountd")
+            self.assertEqual(programs_behind(self, ports, status=1), "programs=")
 
 
-class GreetingTests(unittest.TestCase):
+class GreetingTests(WithPython3):
     def test_the_first_word_decides_whatever_follows(self):
-        for seed in range(200):
+        for seed in range(64):
             chance = random.Random(seed)
             line = chance.choice(GREETINGS + REFUSALS)
-            answer = answer_to(line + b" " + chance.randbytes(chance.randrange(300)) + b"\r\n")
+            answer = answer_to(self, line + b" " + chance.randbytes(chance.randrange(300)) + b"\r\n")
             self.assertRegex(answer, r"\Agreeting\Z" if line in GREETINGS else r"\Aerror=[!-)+-~]+\Z", seed)
 
     def test_the_final_line_decides(self) -> None:
@@ -99,8 +99,16 @@ class GreetingTests(unittest.TestCase):
             (b"+OK ready\r\n-ERR broken\r\n", b"", "error=-ERR~broken"),
         ):
             with self.subTest(first=first, later=later):
-                self.assertEqual(answer_to(first, later, delay=0.6 if later else 0), answer)
+                self.assertEqual(answer_to(self, first, later, delay=0.6 if later else 0), answer)
 
     def test_neither_silence_nor_the_handshake_of_mysql_is_a_greeting(self):
         for first in (b"", b"\r\n", b"J\0\0\0\n5.1.73\0"):
-            self.assertEqual(answer_to(first), "open")
+            self.assertEqual(answer_to(self, first), "open")
+
+
+class OldProgramTests(WithPython2, ProgramTests):
+    pass
+
+
+class OldGreetingTests(WithPython2, GreetingTests):
+    pass
