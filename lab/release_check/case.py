@@ -20,6 +20,7 @@ class Need(Enum):
     RINGBRIDGE_CMAN2005 = "the cman daemon of 2005"
     RINGBRIDGE_KERNEL = "Linux 2.6.9 with cman"
     RINGBRIDGE_RHEL6 = "RHEL 6's daemons"
+    RINGBRIDGE_PYTHON = "Python 2.4 or 2.6"
     RINGBRIDGE_AGENTS = "rgmanager's agents"
     RINGBRIDGE_CIBS = "Pacemaker's test CIBs"
     RINGBRIDGE_COROSYNC = "corosync's git repository"

@@ -178,6 +178,15 @@ def _conversion() -> Iterator[Case]:
     yield Case("conversion/public-cibs", command, Part.CHECKS, 1, 40, (Need.RINGBRIDGE_CIBS,), has_timers=False)
 
 
+def _old_python() -> Iterator[Case]:
+    needs = (Need.RINGBRIDGE_PYTHON,)
+    tests = "python3 -m unittest $(grep -rlw --include='test_*.py' WithPython2 lab)"
+    yield Case("old-python/scripts", tests, DRIVER, 1, 20, needs)
+    yield Case("old-python/move", _lab("migration", PACKAGED, "rhel5-upgrade"), DRIVER, 3 * MOVED_NODE_CORES, 30, needs)
+    records = "make test SUITES=UpgradeWorkstation"
+    yield Case("old-python/records", records, DRIVER, WHOLE_MACHINE, 60, needs, has_timers=False, is_from_source=True)
+
+
 def _commands() -> Iterator[Case]:
     compat = '"$RINGBRIDGE" compat form kill --old / --new ours --output "$OUTPUT/matrix"'
     yield Case("decoder/compat", compat, Part.DECODER, 1, 15)
@@ -215,4 +224,4 @@ def _from_source() -> Iterator[Case]:
 
 def all_cases() -> list[Case]:
     groups = (_guests, _containers, _driver, _bridge, _kernels, _relay, _fresh_seeds, _conversion, _commands)
-    return [case for group in (*groups, _sweep, _from_source) for case in group()]
+    return [case for group in (*groups, _old_python, _sweep, _from_source) for case in group()]
