@@ -15,7 +15,7 @@ PROBE = REPOSITORY / "Sources/Upgrade/CmanTools/devices.py"
 SETUP = """
 truncate -s 8M disk; mkfs.ext4 -q -U "$1" disk; mkdir m other bin dev
 device=$(losetup --find --show disk); exec 9< "$device"; losetup --detach "$device"
-mount -t tmpfs none dev; cp -a /dev/null "$device" dev; mount --bind dev /dev
+mount -t tmpfs none dev; cp -a /dev/null /dev/zero "$device" dev; mount --bind dev /dev
 mount "$device" m; PATH=$PWD/bin:$PATH
 """
 LVM_SYSTEM = REPOSITORY / ".build/debian/systemd"
@@ -62,7 +62,7 @@ class DeviceTests(WithPython3):
             loop=$(losetup --find --show $file); exec {held}< $loop; losetup --detach $loop
             cat $loop > /dev/null; loops="$loops $loop"
         done
-        cp -a /dev/zero $loops dev; mount --bind dev /dev
+        cp -a $loops dev; mount --bind dev /dev
         contents() { for each in $device $loops; do "$python" "$0" list $each identity | grep ^content; done; }
         contents; umount m; contents; exit"""
         setup = SETUP.replace("mount --bind dev /dev", "")
