@@ -40,7 +40,7 @@ def plan(
     (work / "system").symlink_to(ROOTS[0])
     _write(work / "ssh", SSH.encode())
     options = ["--ssh=root@node1", f"--output={work / 'plan'}", *further]
-    options += ["--accept=devices-known", "--accept=lock-tables"]
+    options += ["--accept=devices-known", "--accept=lock-tables", "--old-programs-may-open-data=yes"]
     for number, name in enumerate(cluster.nodes, 1):
         options.append(f"--ssh-node={name}=root@node{number}")
         _write(work / f"node{number}/etc/cluster/cluster.conf", path.read_bytes())

@@ -29,7 +29,8 @@ class Command:
     def words(self) -> list[str]:
         verb, *options = self.text.split()
         if verb == "plan":
-            return [verb, "--ssh=root@node1", "--output=plan", "--seeds=0", PATIENCE, *options]
+            answer = "--old-programs-may-open-data=yes"
+            return [verb, "--ssh=root@node1", "--output=plan", "--seeds=0", answer, PATIENCE, *options]
         return [verb, "plan", "--json", "--settle=0", PATIENCE, *options]
 
 

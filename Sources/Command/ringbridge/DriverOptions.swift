@@ -76,6 +76,33 @@ struct ServiceOptions: ParsableArguments {
     }
 }
 
+/// The answers to the questions of `plan`. The plan keeps them, whichever command gets them.
+struct AnswerOptions: ParsableArguments {
+    enum Answer: String, CaseIterable, ExpressibleByArgument {
+        case yes, no
+    }
+
+    @Option(
+        help: """
+            From cman: whether rgmanager may start a service again, after a failure or in a rollback, once the new \
+            system's programs have used its data.
+            """
+    )
+    var oldProgramsMayOpenData: Answer?
+
+    @Flag(help: "From cman: state that every node has a backup, so that none is archived before it is erased.")
+    var backupExists = false
+
+    var isEmpty: Bool { oldProgramsMayOpenData == nil && !backupExists }
+
+    func applied(to stored: PlanAnswers) -> PlanAnswers {
+        var answers = stored
+        if let oldProgramsMayOpenData { answers.oldProgramsMayOpenData = oldProgramsMayOpenData == .yes }
+        if backupExists { answers.backupExists = true }
+        return answers
+    }
+}
+
 /// The checks that the administrator overrides. Given to `plan`, they apply to all runs.
 struct CheckOverrides: ParsableArguments {
     private static let acceptable = Check.acceptable.map(\.name).joined(separator: ", ")
@@ -100,9 +127,19 @@ struct CheckOverrides: ParsableArguments {
 
     @OptionGroup var services: ServiceOptions
 
+    @OptionGroup var answers: AnswerOptions
+
     @OptionGroup var queries: QueryTimeout
 
     var accepted: Waivers { Waivers(accept.compactMap(Waiver.init(parsing:))) }
+
+    var changesPlan: Bool { !services.isEmpty || !answers.isEmpty }
+
+    func applied(to stored: UpgradePlan) throws -> UpgradePlan {
+        var plan = try services.applied(to: stored)
+        plan.answers = answers.applied(to: plan.answers)
+        return plan
+    }
 
     func validate() throws {
         guard accepted.all.count == accept.count else {
@@ -115,7 +152,7 @@ struct CheckOverrides: ParsableArguments {
 struct DriverOptions: ParsableArguments {
     private static let defaults = Driver.Options()
 
-    @OptionGroup var plan: PlanArgument
+    @OptionGroup var argument: PlanArgument
 
     @Flag(help: "Confirm that you have upgraded or restored the operating system of the waiting node.")
     var systemDone = false
@@ -155,7 +192,7 @@ struct DriverOptions: ParsableArguments {
         options.settle = Double(settle)
         options.isSystemDone = systemDone
         options.expendable = overrides.allowStop
-        options.directory = plan.directory
+        options.directory = argument.directory
         options.takesOver = takeOver
         options.accepted = overrides.accepted
         options.isAttended = !json && DriverDisplay.isInteractive
@@ -169,22 +206,22 @@ struct DriverOptions: ParsableArguments {
         release: String? = nil,
         _ body: (Driver) throws -> DriverOutcome
     ) throws {
-        try withPlan(node: node) { directory, rollout, display in
+        try withPlan(node: node) { directory, _, display in
             try directory.acquire()
-            var rollout = try overrides.services.applied(to: rollout)
+            var plan = try overrides.applied(to: directory.plan())
             if let release {
-                guard rollout.system != nil else { throw ValidationError("--release: this plan keeps the systems") }
-                rollout.system?.release = release
+                guard plan.system != nil else { throw ValidationError("--release: this plan keeps the systems") }
+                plan.system?.release = release
             }
-            if release != nil || !overrides.services.isEmpty { try directory.save(rollout) }
-            rollout = overrides.queries.applied(to: rollout)
-            let site = Workstation(for: rollout, in: directory, version: Version.text, listener: display.show)
+            if release != nil || overrides.changesPlan { try directory.save(plan) }
+            plan = overrides.queries.applied(to: plan)
+            let site = Workstation(for: plan, in: directory, version: Version.text, listener: display.show)
             try display.start { [path = directory.path, hooks = site.hooks] in
                 let progress = try? PlanDirectory(path).progress()
                 let notice = progress?.interruptionNotice(hooks: hooks) ?? "Run `ringbridge upgrade status`."
                 return options.completingCommands(in: notice)
             }
-            let driver = Driver(rollout, progress: try directory.progress(), site: site, options: options)
+            let driver = Driver(plan, progress: try directory.progress(), site: site, options: options)
             var outcome = try body(driver)
             if outcome.outcome != .unusable {
                 do {
@@ -207,11 +244,11 @@ struct DriverOptions: ParsableArguments {
     /// Prints the remaining steps. It takes no lock, so it also works beside a running driver.
     func dryRun(_ options: Driver.Options) throws {
         try withPlan(node: options.node) { directory, stored, display in
-            let rollout = overrides.queries.applied(to: try overrides.services.applied(to: stored))
-            let site = Workstation(for: rollout, in: directory, version: Version.text) { [json] event in
+            let plan = overrides.queries.applied(to: try overrides.applied(to: stored))
+            let site = Workstation(for: plan, in: directory, version: Version.text) { [json] event in
                 if !json, event.event == .notice { display.show(event) }
             }
-            let driver = Driver(rollout, progress: try directory.progress(), site: site, options: options)
+            let driver = Driver(plan, progress: try directory.progress(), site: site, options: options)
             var listing = try driver.dryRun()
             // The probes could keep a file system busy that a running driver is about to move.
             if !directory.isBeingDriven { listing.notes = driver.examineUpgradedNodes() }
@@ -223,20 +260,20 @@ struct DriverOptions: ParsableArguments {
     private func withPlan(node: String?, _ body: (PlanDirectory, UpgradePlan, DriverDisplay) throws -> Void) throws {
         let display = DriverDisplay(json: json) { Terminal.width }
         do {
-            let directory = try PlanDirectory(plan.directory)
-            let rollout = try directory.plan()
-            if let node, rollout[node] == nil {
-                let names = rollout.order.joined(separator: ", ")
+            let directory = try PlanDirectory(argument.directory)
+            let plan = try directory.plan()
+            if let node, plan[node] == nil {
+                let names = plan.order.joined(separator: ", ")
                 throw ValidationError("the plan has no node \(node); it has \(names)".visible)
             }
-            guard node == nil || rollout.method != .reload else {
+            guard node == nil || plan.method != .reload else {
                 throw ValidationError("a reload changes all nodes together: do not name a node")
             }
             if try !directory.progress().hasEnded {
-                try rollout.checkInputs()
-                try rollout.requireHooks()
+                try plan.checkInputs()
+                try plan.requireHooks()
             }
-            try body(directory, rollout, display)
+            try body(directory, plan, display)
         } catch let error where json || error is DriverOutcome {
             let outcome = error as? DriverOutcome ?? DriverOutcome(.unusable, "\(error)")
             display.show(outcome)

@@ -210,7 +210,7 @@ struct UpgradeCommand: ParsableCommand {
                 """
         )
 
-        @OptionGroup var plan: PlanArgument
+        @OptionGroup var argument: PlanArgument
 
         @OptionGroup var queries: QueryTimeout
 
@@ -218,15 +218,15 @@ struct UpgradeCommand: ParsableCommand {
         var json = false
 
         func run() throws {
-            let directory = try PlanDirectory(plan.directory)
-            let rollout = queries.applied(to: try directory.plan())
-            try rollout.checkInputs()
-            let site = Workstation(for: rollout, in: directory, version: Version.text) { event in
+            let directory = try PlanDirectory(argument.directory)
+            let plan = queries.applied(to: try directory.plan())
+            try plan.checkInputs()
+            let site = Workstation(for: plan, in: directory, version: Version.text) { event in
                 if event.event == .command { StandardError.write("\(event.line)\n") }
             }
             var options = Driver.Options()
-            options.directory = plan.directory
-            let driver = Driver(rollout, progress: try directory.progress(), site: site, options: options)
+            options.directory = argument.directory
+            let driver = Driver(plan, progress: try directory.progress(), site: site, options: options)
             let status = try driver.status(isRunning: directory.isBeingDriven, current: directory.currentStep)
             let text = json ? try JSON.line(status) : status.text { DriverDisplay.clock($0, format: "%F %T") }
             print(text, terminator: "")
@@ -245,10 +245,10 @@ struct UpgradeCommand: ParsableCommand {
                 """
         )
 
-        @OptionGroup var plan: PlanArgument
+        @OptionGroup var argument: PlanArgument
 
         func run() throws {
-            let directory = try PlanDirectory(plan.directory)
+            let directory = try PlanDirectory(argument.directory)
             _ = try directory.plan()
             guard directory.isBeingDriven else { return print("No driver is running, so there is nothing to pause.") }
             try directory.requestPause()

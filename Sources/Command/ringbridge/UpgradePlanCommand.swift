@@ -224,6 +224,8 @@ struct UpgradePlanCommand: ParsableCommand {
         request.failsBack = failback
         request.expendable = overrides.allowStop
         request.accepted = overrides.accepted
+        request.answers = overrides.answers.applied(to: PlanAnswers())
+        if !json, DriverDisplay.isInteractive { request.dialogue = Self.ask }
         request.queryTimeout = overrides.queries.queryTimeout
         request.startTimeout = overrides.services.startTimeout
         request.ports = overrides.services.corrections
@@ -249,6 +251,21 @@ struct UpgradePlanCommand: ParsableCommand {
             + "Start with \(apply); add --dry-run to read its steps first.\n"
         print(json ? try JSON.line(result) : result.text(width: Terminal.width, next: next), terminator: "")
         throw ExitCode(result.report.hasFailed ? 1 : 0)
+    }
+
+    /// All questions are shown before the first answer. The end of the input leaves the rest open.
+    @Sendable private static func ask(_ questions: [OpenQuestion]) -> [Bool?] {
+        let texts = questions.enumerated().map { "\($0 + 1). \($1.text.visible)\n" }
+        print("\r\u{1B}[K\n" + TextWrap.paragraphs(texts.joined(separator: "\n"), width: Terminal.width))
+        return questions.indices.map { index in
+            while true {
+                print("Your answer to \(index + 1) (yes or no): ", terminator: "")
+                fflush(nil)
+                guard let line = readLine() else { return nil }
+                let word = line.lowercased().filter { !$0.isWhitespace }
+                if let answer = AnswerOptions.Answer(rawValue: word) { return answer == .yes }
+            }
+        }
     }
 
     private static func pairs(_ words: [String], _ option: String) throws -> [String: String] {

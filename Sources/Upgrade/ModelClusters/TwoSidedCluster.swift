@@ -120,6 +120,9 @@ final class TwoSidedCluster: UpgradeSite {
         if method == .bridge { cman.bridgeHosts = plan.order.prefix(2).map { .init($0, spareAddress: nil) } }
         plan.cman = cman
         plan.hasPacemaker = true
+        plan.answers.oldProgramsMayOpenData = true
+        // It has no files to keep a record of.
+        plan.missingSafeguards = [.records]
         plan.system = .init(release: nil, needsReboot: true)
         self.plan = plan
         if method == .bridge { planVotes(nodes.map(\.configuredVotes)) } else { rebootOldNodes() }
@@ -408,7 +411,7 @@ final class TwoSidedCluster: UpgradeSite {
     }
 
     private func probe(_ endpoint: Endpoint, from node: Node) -> PortRound.Result {
-        let name = plan.serviceAddresses.first { $0.address == endpoint.address }?.service.group ?? ""
+        let name = plan.addresses.first { $0.address == endpoint.address }?.service.group ?? ""
         guard let owner = nodes.first(where: { $0.isOn && $0.active.contains(name) }) else { return .init(.silent) }
         let refuses = refusesClients.contains(name) || placement.faults[.init(name, on: owner.name)] == .refusal
         return .init(owner.isNew && refuses ? .refused : .open, isLocal: owner === node)

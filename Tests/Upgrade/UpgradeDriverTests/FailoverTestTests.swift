@@ -78,7 +78,7 @@ import UpgradeModel
     }
 
     @Test func claimsNothingAboutUnknownPorts() throws {
-        let cluster = try upgraded { $0.plan.addresses?[2].ports = [] }
+        let cluster = try upgraded { $0.plan.addresses[2].ports = [] }
         let note = try tester(cluster).apply().notes.first { $0.hasPrefix("service:web") }
         #expect(note?.contains("No port was checked") == true)
     }

@@ -97,9 +97,9 @@ import Testing
     @Test func eachDifferenceHasAReason() throws {
         let (cluster, disks) = richCluster()
         defer { withExtendedLifetime(disks) {} }
+        cluster.plan.missingSafeguards = []
         func state() throws -> CmanState {
             var cman = try #require(cluster.plan.cman)
-            cman.hasRecords = true
             cman.handovers[1].services[0].measuredOn = "n2"
             var facts = ServiceFacts()
             facts.volumes = [.init(volume: .init(group: "g", name: nil), uuid: "u", tags: ["n2"])]

@@ -17,8 +17,8 @@ import Testing
 
     @Test(arguments: [PortRound.Answer.greeting, .open, .error("500 OOPS")])
     func aServerThatHasGreetedMustGreetAgain(answer: PortRound.Answer) throws {
-        let index = try #require(cluster.plan.serviceAddresses.firstIndex { $0.service == "service:db" })
-        cluster.plan.addresses?[index].ports[0].greets = true
+        let index = try #require(cluster.plan.addresses.firstIndex { $0.service == "service:db" })
+        cluster.plan.addresses[index].ports[0].greets = true
         cluster.interceptor = { [unowned cluster] node, request in
             guard case .query(.probePorts(let targets)) = request, targets[0].greetingTime != nil else { return nil }
             let result = PortRound.Result(cluster.active(onNew: true).contains("db") ? answer : .greeting)
@@ -35,8 +35,8 @@ import Testing
     /// Each `+` is a good greeting on the new side, and each `-` an error. The last one repeats.
     @Test(arguments: [("--+", true), ("--+-+", false), ("++++-+", false)])
     func anErrorIsExcusedOnlyBeforeTheFirstGreeting(script: String, passes: Bool) throws {
-        let index = try #require(cluster.plan.serviceAddresses.firstIndex { $0.service == "service:db" })
-        cluster.plan.addresses?[index].ports[0].greets = true
+        let index = try #require(cluster.plan.addresses.firstIndex { $0.service == "service:db" })
+        cluster.plan.addresses[index].ports[0].greets = true
         var rest = script[...]
         cluster.interceptor = { [unowned cluster] node, request in
             guard case .query(.probePorts(let targets)) = request, targets[0].greetingTime != nil else { return nil }
@@ -57,8 +57,8 @@ import Testing
 
     @Test(arguments: [["mountd", "nlockmgr", "status"], ["nlockmgr"]])
     func theProgramsOfNFSMustBeReachedAgain(reached: [String]) throws {
-        let index = try #require(cluster.plan.serviceAddresses.firstIndex { $0.service == "service:db" })
-        cluster.plan.addresses?[index].ports[0].rpcPrograms = ["mountd", "nlockmgr"]
+        let index = try #require(cluster.plan.addresses.firstIndex { $0.service == "service:db" })
+        cluster.plan.addresses[index].ports[0].rpcPrograms = ["mountd", "nlockmgr"]
         cluster.interceptor = { [unowned cluster] node, request in
             guard case .query(.probePorts(let targets)) = request, targets.contains(where: \.asksPrograms) else {
                 return nil

@@ -110,15 +110,9 @@ import UpgradeModel
         for words in ["no return", "no-return", "cibadmin", "Move your"] { #expect(!text.contains(words), "\(text)") }
     }
 
-    /// The plans of 159edb5, of c602605, and of today with either kind of hook.
-    @Test(
-        arguments: [(nil, nil, false), ([], nil, true), ([], false, false), ([], true, true)]
-            as [([Hook]?, Bool?, Bool)]
-    )
-    func healthyIsAskedInStandbyOnlyIfItsAuthorExpectedThat(names: [Hook]?, knows: Bool?, isAsked: Bool) throws {
+    @Test(arguments: [false, true]) func healthyIsAskedInStandbyOnlyIfItsAuthorExpectedThat(isAsked: Bool) throws {
         var admin = Administrator(.rolling, size: 2)
-        admin.plan.hookNames = names
-        admin.plan.healthyKnowsStandby = knows
+        admin.plan.healthyKnowsStandby = isAsked
         admin.cluster.hooks.insert(.healthy)
         admin.cluster.hookFault = { [admin] _ in admin.secondsInStandby == nil ? nil : .failed("no node to spare") }
         #expect(try admin.complete().seen.map(\.check) == (isAsked ? [.applicationInStandby] : []))

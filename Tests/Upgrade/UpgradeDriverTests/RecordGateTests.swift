@@ -35,7 +35,7 @@ import Testing
     private let all = Set(TwoSidedCluster.services)
 
     init() {
-        cluster.plan.cman?.hasRecords = true
+        cluster.plan.missingSafeguards = []
         cluster.savedSystems = records
     }
 
@@ -100,7 +100,7 @@ import Testing
     }
 
     @Test func anEarlierPlanNeedsNoRecord() throws {
-        cluster.plan.cman?.hasRecords = nil
+        cluster.plan.missingSafeguards = [.records]
         for _ in 0..<2 { _ = try cluster.driver().apply() }
         #expect(cluster.active(onNew: true) == all && records.calls.isEmpty)
     }

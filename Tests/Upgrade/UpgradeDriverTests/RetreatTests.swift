@@ -203,7 +203,7 @@ import UpgradeModel
 
     @Test func aFailureInABundleCountsForItsHostAndPromotesNoStaleCopy() throws {
         var admin = administrator(.other, .keepsRestarting(after: 9))
-        admin.plan.services?[0].isInBundle = true
+        admin.plan.services[0].isInBundle = true
         admin.editReports { report in
             var connection = ResourceInstance("shop-0", on: "node1")
             connection.bundlePart = "shop remote"

@@ -101,7 +101,7 @@ import UpgradeModel
     @Test func aBundleNeedsConsent() {
         var plan = administrator(.other).plan
         #expect(plan.findingsOnBundles.isEmpty)
-        plan.services?[0].isInBundle = true
+        plan.services[0].isInBundle = true
         #expect(plan.findingsOnBundles.map(\.severity) == [.critical])
         plan.accepted = [.bundlePromotion]
         #expect(plan.findingsOnBundles.map(\.severity) == [.warning])

@@ -155,7 +155,7 @@ final class SharedDisks {
             isCloneStarted = change.value == "Started"
             hasBeenStarted = true
             #expect(!isCloneStarted || cluster.ring.allSatisfy { copies[$0.name] == nil })
-            let planned = cluster.plan.cman?.handovers[0].storage?.lockTables?.first
+            let planned = cluster.plan.cman?.handovers[0].storage?.lockTables.first
             #expect(!isCloneStarted || table == planned?.new ?? table)
         default: break
         }

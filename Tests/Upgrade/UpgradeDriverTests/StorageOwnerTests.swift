@@ -235,8 +235,10 @@ import Testing
     @Test func anEarlierPlanKeepsItsNameAndGainsTheProbe() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         let disks = SharedDisks(cluster)
-        cluster.plan.cman?.handovers[0].storage?.lockTables = nil
-        #expect(try cluster.driver().apply().text.contains("no lock table protects GFS2"))
+        cluster.plan.cman?.handovers[0].storage?.lockTables = []
+        cluster.plan.missingSafeguards.append(.lockTables)
+        #expect(try cluster.driver().dryRun().text.contains("no lock table protects GFS2"))
+        _ = try cluster.driver().apply()
         #expect(try cluster.driver().apply().reason == .pointOfNoReturn && disks.table == "old:www")
         disks.lingering = ["n1"]
         #expect(try cluster.driver().rollBack(nil).seen.map(\.check) == [.devicesReleased])

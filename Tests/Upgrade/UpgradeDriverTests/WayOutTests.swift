@@ -230,15 +230,15 @@ import UpgradeModel
     @Test func aWebServerGetsTheLimitThatThePlanPrints() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         cluster.addBaseline()
-        cluster.plan.addresses?[2].ports = [.init(80, program: "nginx")]
-        cluster.plan.addresses?[2].ports[0].status = 200
+        cluster.plan.addresses[2].ports = [.init(80, program: "nginx")]
+        cluster.plan.addresses[2].ports[0].status = 200
         cluster.interceptor = { [unowned cluster] node, request in
             guard case .query(.probePorts(let targets)) = request, cluster.started.contains("web") else { return nil }
             let results = targets.map { ($0.endpoint, PortRound.Result($0.endpoint.port == 80 ? .status(502) : .open)) }
             return .rounds([PortRound(from: node.name, at: cluster.now, Dictionary(uniqueKeysWithValues: results))])
         }
         for _ in 0..<2 { _ = try cluster.driver { $0.timeout = 600 }.apply() }
-        let address = cluster.plan.serviceAddresses[2]
+        let address = cluster.plan.addresses[2]
         let wait = try #require(cluster.events.first { $0.seen?.first?.check == .ports })
         let end = wait.time + cluster.plan.delay(of: address.ports[0], at: address)
         let back = try #require(cluster.journal.first { $0.step == .handBack })

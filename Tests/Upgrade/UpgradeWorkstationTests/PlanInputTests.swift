@@ -21,7 +21,8 @@ import UpgradeDriver
     private func refusal(_ body: () throws -> Void) -> String { "\(Result(catching: body))" }
 
     @Test(arguments: [[Hook.healthy], nil]) mutating func aMissingHookIsRefused(recorded: [Hook]?) throws {
-        plan.hookNames = recorded
+        plan.hookNames = recorded ?? []
+        if recorded == nil { plan.missingSafeguards = [.hookNames] }
         try plan.requireHooks()
         try #require(rename("\(folder.path)/hooks", "\(folder.path)/moved") == 0)
         #expect(refusal(plan.requireHooks).contains("hooks are missing"))
@@ -91,11 +92,9 @@ import UpgradeDriver
 
     @Test mutating func aPlanRunsOnlyTheHooksOfItsRelease() throws {
         for name in ["prepare", "serving"] { try folder.writeScript("hooks/\(name)", "true") }
-        #expect(Hooks.expected(by: plan) == [.healthy])
-        plan.hookNames = []
-        #expect(Hooks.expected(by: plan) == [.healthy, .prepare])
-        plan.healthyKnowsStandby = false
         #expect(Hooks.expected(by: plan) == [.healthy, .prepare, .serving])
+        plan.knownHooks.removeAll { $0 == .serving }
+        #expect(Hooks.expected(by: plan) == [.healthy, .prepare])
     }
 
     @Test func aHookThatReadsTheVariableKnowsTheStandby() throws {

@@ -92,8 +92,7 @@ class Course:
         options += [*self._program.options, *self._plan_options]
         # A test start cannot see the file server that these services use.
         options += [f"--accept=test-start:{service.name}" for service in site.services if not service.storage]
-        # The guests' disks have no WWIDs, which a node needs that joins after the handover.
-        options.append("--accept=devices-known:same-disks@node1")
+        options.append("--old-programs-may-open-data=yes")
         if not self._choices.probes_ports:
             options.append("--accept=ports")
         await self._drive("plan", *options, f"--output={plan}", outcome=None)

@@ -40,7 +40,8 @@ class Upgrade:
             site.record_rows()
 
     def _hand_over(self) -> None:
-        self._call("plan", "--ssh=root@node1", f"--output={DIRECTORY}", f"--hooks={HOOKS}", method="cutover")
+        options = ["--ssh=root@node1", f"--output={DIRECTORY}", f"--hooks={HOOKS}", "--old-programs-may-open-data=yes"]
+        self._call("plan", *options, method="cutover")
         self._drive("apply", outcome="held", reason="first-node")
         self._drive("apply", outcome="held", reason="point-of-no-return")
         self._repair()

@@ -8,7 +8,7 @@ extension Driver {
     /// Without those that the administrator has excused.
     var checkedAddresses: [ServiceAddress] {
         guard !options.accepted.contains(.ports) else { return [] }
-        return plan.serviceAddresses.filter { !$0.ports.isEmpty && $0.names.isDisjoint(with: options.expendable) }
+        return plan.addresses.filter { !$0.ports.isEmpty && $0.names.isDisjoint(with: options.expendable) }
     }
 
     /// A node's own address goes away with the node.
@@ -59,11 +59,11 @@ extension Driver {
     /// What a good verdict of this run does not cover.
     var noteOnPorts: String? {
         guard plan.hasPacemaker, plan.method != .reload else { return nil }
-        guard plan.addresses != nil, !options.accepted.contains(.ports) else {
+        guard !plan.missingSafeguards.contains(.ports), !options.accepted.contains(.ports) else {
             return "Not checked: whether the services' ports answer."
         }
-        let probed = Set(plan.serviceAddresses.filter { !$0.ports.isEmpty }.map(\.service))
-        let services = Set(plan.serviceAddresses.map(\.service) + (plan.cman?.services.map(\.name) ?? []))
+        let probed = Set(plan.addresses.filter { !$0.ports.isEmpty }.map(\.service))
+        let services = Set(plan.addresses.map(\.service) + (plan.cman?.services.map(\.name) ?? []))
         let others = services.subtracting(probed).sorted()
         guard !others.isEmpty else { return nil }
         return "Not checked: whether clients reach \(Phrase.shortList(others)), for lack of a known port."

@@ -152,14 +152,11 @@ extension UpgradePlan {
     /// A node probes them all at once, with `select`.
     package static let portLimit = 500
 
-    /// Empty in a plan of release ccf11bb.
-    package var serviceAddresses: [ServiceAddress] { addresses ?? [] }
-
-    var hasPorts: Bool { serviceAddresses.contains { !$0.ports.isEmpty } }
+    var hasPorts: Bool { addresses.contains { !$0.ports.isEmpty } }
 
     /// Repeating a correction changes nothing.
     package mutating func correct(_ corrections: PortCorrections) throws(PortCorrections.Refusal) {
-        var corrected = serviceAddresses
+        var corrected = addresses
         for endpoint in corrections.added + corrections.ignored {
             let indices = corrected.indices.filter { corrected[$0].address == endpoint.address }
             guard let first = indices.first else {

@@ -24,13 +24,7 @@ extension CmanMethod: MethodAdvice {
     func trial(of first: String, before next: UpgradePlan.Node) -> FirstTrial? {
         let advice =
             "Check \(first) and its CIB. Do not start a service there yourself, and do not mount its storage.\n"
-        var tasks = (cman.uncheckedTasks ?? []).map { "Not checked: \($0)." }
-        if cman.lockHandover.map({ state.storage(of: $0).lockTables == nil }) == true {
-            tasks.append(
-                "This plan of an earlier release keeps the cluster's name, so no lock table protects GFS2. "
-                    + "To gain that, roll back and plan again."
-            )
-        }
+        let tasks = cman.uncheckedTasks.map { "Not checked: \($0)." }
         // What the first new system lacks, the others will lack too.
         return FirstTrial(advice: advice, notes: tasks, findings: lacksOfUpgradedNodes())
     }
@@ -135,7 +129,7 @@ extension CmanMethod: MethodAdvice {
     }
 
     private var tasksAfterRecords: [String] {
-        guard cman.hasRecords == true else { return [] }
+        guard plan.hasRecords else { return [] }
         let files = (try? site.systemRecords()?.filesLeftBehind()) ?? ["The records cannot be read"]
         return files.map { "\($0)." } + [
             "On each node, review the files that the preparation has set aside in "

@@ -88,8 +88,7 @@ extension CmanState {
             steps.append(Step(.retire, "stop and remove the bridge", gates: [gate], actions: actions))
         }
         if let file = cman.finalRing { steps.append(writing(file)) }
-        var changes = (cman.safeguards ?? []).map { NodeChange.set(CIBChange($0, nil)) }
-        changes += (cman.temporarySettings ?? []).map { .cman(.withdraw($0)) } + [.cman(.removeHold)]
+        let changes: [NodeChange] = cman.temporarySettings.map { .cman(.withdraw($0)) } + [.cman(.removeHold)]
         let actions = changes.flatMap { Action.each($0, on: newNodes.suffix(1)) }
         steps.append(Step(.restore, "remove the temporary settings from the CIB", gates: [gate], actions: actions))
         return steps + [release]
@@ -97,7 +96,7 @@ extension CmanState {
 
     private func writing(_ ring: UpgradePlan.File) -> Step {
         let reload = Action.each(.write([ring]), on: newNodes) + Action.each(.reload, on: newNodes.suffix(1))
-        guard cman.startsQuorumDevice != true else { return addingQuorumDevice(after: reload) }
+        guard !cman.startsQuorumDevice else { return addingQuorumDevice(after: reload) }
         let change = plan.method == .bridge ? "remove the bridge's setting from" : "put the configured votes into"
         let unedited = GateDefinition(.next, [.bothSidesHealthy, .clusterConf])
         return Step(.write, "\(change) corosync.conf", gates: [unedited], actions: reload)

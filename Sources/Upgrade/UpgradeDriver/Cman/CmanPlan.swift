@@ -16,8 +16,8 @@ package struct CmanPlan: Codable, Sendable {
         /// The commands that keep Pacemaker away from the node, and those that undo that.
         package var exclusion: [[String]] = []
         package var inclusion: [[String]] = []
-        /// All that the old system had at `plan`; nil in a plan of release ccf11bb.
-        package var addresses: [String]?
+        /// All that the old system had at `plan`.
+        package var addresses: [String] = []
         /// Nil in a cluster without GFS2 and clvmd.
         package var locking: NodeLocking?
         /// Nil if qdiskd did not run.
@@ -46,25 +46,22 @@ package struct CmanPlan: Codable, Sendable {
         /// Whether each of rgmanager's resources is active. Each run derives them again from cluster.conf.
         package var probes: [String: ShellProbe] = [:]
         package var wasRunning = false
-
-        // A plan of release ccf11bb has none of the rest.
-
         package var storage: ServiceStorage?
         /// For those of `probes` whose resource another service can use too, what that resource controls.
-        package var subjects: [String: String]?
+        package var subjects: [String: String] = [:]
         /// As `plan` measured them, on the node `measuredOn`.
         package var facts: ServiceFacts?
         package var measuredOn: String?
         /// By resource, for how many seconds its start may run.
-        package var startLimits: [String: Double]?
+        package var startLimits: [String: Double] = [:]
         /// The first resource that must stay stopped while the hook `convert-data` runs.
         package var firstUser: String?
         /// The members that cannot be validated, because the new side cannot read their volume groups yet.
-        package var hiddenVolumes: [String]?
-        /// The service that it depends on; nil in a plan of release f686aca too.
+        package var hiddenVolumes: [String] = []
+        /// The service that it depends on.
         package var prerequisite: String?
         /// By the file of a script, the exit status other than 3 that `plan` has seen it give on the idle nodes.
-        package var stoppedStatuses: [String: Int32]?
+        package var stoppedStatuses: [String: Int32] = [:]
 
         package init(name: String, group: String) {
             self.name = name
@@ -73,7 +70,7 @@ package struct CmanPlan: Codable, Sendable {
 
         /// `plan` does not find every data directory, so an agent or a script of that name counts too.
         package var hasMySQL: Bool {
-            let programs = (subjects ?? [:]).values.filter { !$0.hasPrefix("netfs ") }
+            let programs = subjects.values.filter { !$0.hasPrefix("netfs ") }
             return facts?.databases.contains { $0.kind == .mysql } == true
                 || programs.contains { $0.contains("mysql") || $0.contains("mariadb") }
         }
@@ -116,7 +113,6 @@ package struct CmanPlan: Codable, Sendable {
 
     /// The UDP ports that a firewall must pass.
     package struct Ports: Codable, Sendable {
-        /// The defaults, for a plan of release ccf11bb.
         package static let usual = Ports(ring: [5405], bridge: [6809, 5410])
 
         package var ring: [UInt16]
@@ -141,30 +137,23 @@ package struct CmanPlan: Codable, Sendable {
     /// The first starts with the first upgraded node, and the standby with the second.
     package var bridgeHosts: [BridgeHost] = []
     package var bridgeFiles: [UpgradePlan.File] = []
-
-    // A plan of release ccf11bb has none of the rest.
-
     /// corosync.conf without the setting that only the bridge needs, or with the votes that a cutover postpones.
     package var finalRing: UpgradePlan.File?
-    package var startsQuorumDevice: Bool?
+    package var startsQuorumDevice = false
     /// The corosync-qnetd of that device.
     package var quorumServer: Endpoint?
-    package var ports: Ports?
+    package var ports = Ports.usual
     /// What `plan` has added to the CIB for the time of the upgrade.
-    package var temporarySettings: [CIBChange]?
-    /// The same in an earlier plan, which did not record the values.
-    var safeguards: [CIBSetting]?
+    package var temporarySettings: [CIBChange] = []
     /// The tasks of conversion.txt that no gate checks.
-    package var uncheckedTasks: [String]?
+    package var uncheckedTasks: [String] = []
     /// The scripts that install the wrapper, rgmanager's agents and fence_confirm on a new system.
-    package var agents: [UpgradePlan.File]?
+    package var agents: [UpgradePlan.File] = []
     /// The entries that the old nodes' reports may have in `lockUsers`.
-    package var lockUsers: [String]?
+    package var lockUsers: [String] = []
     /// Those that cman counted at `plan`; nil without a quorum disk.
     package var quorumDiskVotes: Int?
-    /// Whether the driver keeps `SystemRecords`; nil in a plan of an earlier release.
-    package var hasRecords: Bool?
-    /// Nil if the nodes keep their votes, as in a plan of release a8b5fba.
+    /// Nil if the nodes keep their votes.
     package var votes: VotePlan?
 
     package init(_ generation: CmanGeneration, clusterConf: UpgradePlan.File, version: Int) {
@@ -179,7 +168,7 @@ package struct CmanPlan: Codable, Sendable {
 
     var files: [UpgradePlan.File] {
         let single: [UpgradePlan.File] = [clusterConf, cib, finalRing].compactMap(\.self)
-        return Array((rings + [single, bridgeFiles, agents ?? [], weightedRings]).joined())
+        return Array((rings + [single, bridgeFiles, agents, weightedRings]).joined())
     }
 
     func isConsistent(with order: [String]) -> Bool {

@@ -92,7 +92,7 @@ struct CmanState {
     }
 
     func addressesThatGreet(of services: [CmanPlan.Service]) -> [ServiceAddress] {
-        plan.serviceAddresses.filter { address in
+        plan.addresses.filter { address in
             services.contains { $0.name == address.service } && address.ports.contains { $0.greets == true }
         }
     }
@@ -128,7 +128,7 @@ struct CmanState {
 
     /// By host, the UDP ports that must be open before `node` joins the ring.
     func ports(neededBy node: UpgradePlan.Node) -> [String: [UInt16]] {
-        let ports = cman.ports ?? .usual
+        let ports = cman.ports
         var needed = [node.name: ports.ring]
         if let host = bridgeHost(of: node) { needed[host.name] = ports.ring + ports.bridge }
         return needed

@@ -90,7 +90,7 @@ struct CmanVisit {
         // A new system may have started the stack with a configuration of its own.
         let installation = NodeChange.install(files, enabled: [], relayPorts: nil)
         let fit = gate(.corosync, state.checksOfNewHost)
-        let agents: [NodeChange] = state.cman.agents.map { [.cman(.installAgents($0))] } ?? []
+        let agents: [NodeChange] = state.cman.agents.isEmpty ? [] : [.cman(.installAgents(state.cman.agents))]
         let staging = ([.stop, .setCIBAside, installation] + agents).flatMap(send) + state.updatingFiles
         let stage = Step(.stage, gates: [fit], actions: staging)
         // A rollback has masked the stack.

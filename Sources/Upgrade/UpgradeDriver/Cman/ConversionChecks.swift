@@ -39,7 +39,10 @@ extension HandoverChecks {
 
     /// The old system would start from the data as it was before the conversion, if at all.
     func writesToConvertedData(in index: Int) -> [Obstacle] {
-        guard state.journal.converted.contains(index) else { return upgradedByMySQL(in: index) }
+        guard state.journal.converted.contains(index) else {
+            let known = upgradedByMySQL(in: index)
+            return known.isEmpty ? state.objectionsToUsedData(in: index) : known
+        }
         let text =
             "\(Phrase.shortList(services.map(\.name))) has been started with converted data, and rgmanager would lack "
             + "what was written since: repair it under Pacemaker and run `crm_resource --cleanup`, or make the data "

@@ -114,7 +114,7 @@ struct DeviceChecks {
                 // At `plan`, the receivers are still old nodes.
                 let early = Array(state.plan.order.prefix(state.cman.handovers[index].position))
                 let receivers = state.nodes(of: owner(of: index) == .old ? .new : .old).map(\.name)
-                let needsTools = state.storage(of: index).lockTables?.isEmpty == false
+                let needsTools = !state.storage(of: index).lockTables.isEmpty
                 let tools = needsTools ? StorageChecks(snapshot: snapshot, site: site).missingTableTools() : []
                 let first = receivers.isEmpty ? early : receivers
                 let givers = reports.map(\.node).filter { !first.contains($0) }

@@ -138,7 +138,7 @@ struct DiskChecks {
     static let replica = "/dev/drbd"
     private static let powerPath = "/dev/emcpower"
 
-    private var tables: [LockTable] { state.storage(of: index).lockTables ?? [] }
+    private var tables: [LockTable] { state.storage(of: index).lockTables }
 
     static func subject(of table: LockTable) -> String { "GFS2 \(LockTable.fileSystem(of: table.old))" }
     static func subject(of fileSystem: ServiceFacts.FileSystem) -> String { "the file system of \(fileSystem.mount)" }

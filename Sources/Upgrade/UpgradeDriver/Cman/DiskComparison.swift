@@ -163,7 +163,7 @@ struct DiskComparison {
         disks.state.services(of: [disks.index]).flatMap(disks.state.fileSystems).filter { !$0.isShare }
     }
 
-    private var tables: [LockTable] { disks.state.storage(of: disks.index).lockTables ?? [] }
+    private var tables: [LockTable] { disks.state.storage(of: disks.index).lockTables }
 
     /// The file systems for which no physical volume stands. Each gets a verdict even if no node finds it.
     private var directSubjects: [String] {

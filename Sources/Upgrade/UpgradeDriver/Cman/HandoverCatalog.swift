@@ -111,7 +111,7 @@ extension Check {
 
     package static let convertedData = Check(
         "converted-data",
-        requires: "no service has started on converted data, or with a newer MySQL",
+        requires: "no data is converted, and the old programs may open what the new ones have used",
         remedy: "Repair the service under Pacemaker",
         risk: "Gives up the writes since the conversion, or lets an old server damage upgraded data."
     ) { try $0.handover.writesToConvertedData(in: $0.stageIndex) }

@@ -136,7 +136,7 @@ struct HandoverChecks {
             let node = peer.report.pendingActions.first { $0.resource == resource }?.node
             // It may be waiting for another service.
             let isWaiting = node == nil && !peer.report.pendingActions.isEmpty
-            guard let limit = state.plan.startLimit ?? service.startLimits?[resource], !isWaiting else {
+            guard let limit = state.plan.startLimit ?? service.startLimits[resource], !isWaiting else {
                 return Obstacle(.notMoved, "Pacemaker has not started \(service.group)")
             }
             let error = node.flatMap { cluster.survey[$0]?.agentErrors?[resource] }.map { " (\($0))" } ?? ""
@@ -267,9 +267,9 @@ struct HandoverChecks {
 
     /// Whether another service that runs on `node` has the same script, share or application, and so keeps it active.
     private func isShared(_ resource: String, of service: CmanPlan.Service, on node: String) -> Bool {
-        guard let subject = service.subjects?[resource] else { return false }
+        guard let subject = service.subjects[resource] else { return false }
         return state.oldServices.contains { other in
-            other.name != service.name && other.subjects?.values.contains(subject) == true
+            other.name != service.name && other.subjects.values.contains(subject)
                 && snapshot.oldOwner(of: other.name) == node
         }
     }

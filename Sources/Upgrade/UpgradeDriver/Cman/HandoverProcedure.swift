@@ -78,11 +78,12 @@ struct HandoverProcedure {
             ready = gates(to: .old).receiverIsStillReady(for: index) + [.clusterConf]
             if isReleased, !hasStarted(.stopService) { ready += inSync + state.oneOwner }
         }
-        let mayHaveOpenedData = isReleased && hasMySQL && !hasStarted(.holdApplication)
+        let isGuarded = hasMySQL || !state.servicesWithUsedData(in: index).isEmpty
+        let mayHaveOpenedData = isReleased && isGuarded && !hasStarted(.holdApplication)
         if mayHaveOpenedData || state.journal.converted.contains(index), !isDone(.handBack) {
             ready.append(.convertedData)
         }
-        // An earlier release has not measured a service that was stopped at `plan`.
+        // A service that was stopped at `plan` and at its handover has not been measured.
         let measures = isServing && services.contains { !state.unidentifiedMounts(of: $0).isEmpty }
         // Otherwise the old side still has its storage, and its start of DRBD may be what has failed.
         let hasGivenStorageUp = isReleased || hasStarted(.releaseStorage)

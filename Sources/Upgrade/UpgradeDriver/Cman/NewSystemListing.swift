@@ -50,9 +50,9 @@ extension CmanMethod {
 
     /// The step `stage` would install the same files.
     private func provideAgents(on node: UpgradePlan.Node) -> Bool {
-        guard let agents = cman.agents, progress.visit?.hasDone(.stage) != true else { return true }
+        guard !cman.agents.isEmpty, progress.visit?.hasDone(.stage) != true else { return true }
         return progress.visit?.hasDone(.boot) == true
-            && site.make(.cman(.installAgents(agents)), on: [node.name]).isEmpty
+            && site.make(.cman(.installAgents(cman.agents)), on: [node.name]).isEmpty
     }
 
     private func allFindings(at gates: [GateDefinition], on snapshot: ClusterSnapshot) -> [Obstacle] {

@@ -92,10 +92,21 @@ extension CmanMethod {
             adviceForLostNode(among: outcome.seen, on: present) == nil
         else { return outcome }
         let silent = Array(present.survey.failures.values)
-        let advice = adviceForLostNode(among: silent, on: present) ?? wayOut(of: sides(of: present))
+        let advice =
+            adviceForLostNode(among: silent, on: present) ?? barredReturn(in: outcome)
+            ?? wayOut(of: sides(of: present))
         var outcome = outcome
         outcome.remedy = [advice, outcome.remedy].compactMap(\.self).joined(separator: "\n")
         return outcome
+    }
+
+    private func barredReturn(in outcome: DriverOutcome) -> String? {
+        let waivers = outcome.seen.filter { $0.check == .convertedData }.compactMap(\.waiver)
+        guard !waivers.isEmpty else { return nil }
+        let command = (["ringbridge upgrade", isRollingBack ? "rollback" : "apply"] + waivers.map(\.option))
+        return "To end the outage under Pacemaker, repair the service and run `crm_resource --cleanup`. "
+            + "To end it under rgmanager, once the old programs can use the data, run "
+            + "`\(command.joined(separator: " "))`."
     }
 
     private func wayOut(of sides: CmanSnapshot) -> String? {

@@ -45,7 +45,7 @@ extension CmanSnapshot {
         guard faults.isEmpty else { return faults }
         let services = state.oldServices.map(\.name)
         let managers = nodes.filter { state.cman[$0].scripts.contains(.rgmanager) }
-        let planned = state.cman.lockUsers ?? []
+        let planned = state.cman.lockUsers
         let locks = obstacles(on: nodes) { report in
             report.lockUsers.filter { !planned.contains($0) || !state.mayOldSideLock }.map { user in
                 planned.contains(user)

@@ -10,8 +10,7 @@ extension CmanPlan {
         /// The clones of the volumes and mounts. Each is named by its id, and has a group.
         package var clones: [Service] = []
         package var replicas: [Replica] = []
-        /// Nil in a plan of release f686aca, whose cluster keeps its name.
-        package var lockTables: [LockTable]?
+        package var lockTables: [LockTable] = []
 
         package init() {}
 
@@ -77,7 +76,7 @@ extension CmanState {
     /// One node after the other: the first writes, and the others drop what they have cached. One with a copy of the
     /// disk would write to that, and so look like the others, unless a comparison comes `between` them.
     func changingLockTables(of handover: Int, for side: ClusterSide, between: [Action] = []) -> [Action] {
-        let tables = storage(of: handover).lockTables ?? []
+        let tables = storage(of: handover).lockTables
         return holders(nodes(of: side)).enumerated().flatMap { position, node -> [Action] in
             let own = tables.filter { position == 0 || $0.volume == nil }
             guard !own.isEmpty else { return [] }

@@ -43,7 +43,7 @@ extension CmanState {
 
     func unidentifiedMounts(of service: CmanPlan.Service) -> [String] {
         let known = fileSystems(of: service).filter { $0.isShare || $0.identity != nil }.map(\.mount)
-        let shares = Set((service.subjects ?? [:]).values)
+        let shares = Set(service.subjects.values)
         return (service.storage?.mounts ?? []).filter { !known.contains($0) && !shares.contains("netfs \($0)") }
     }
 

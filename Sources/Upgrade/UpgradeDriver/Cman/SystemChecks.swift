@@ -93,7 +93,7 @@ struct SystemChecks {
             [answer].obstacles { unfitness(of: answer.node, for: service, $0) }
         }
         let addresses =
-            accepted.contains(.firewall) ? [] : state.plan.serviceAddresses.filter { $0.service == service.name }
+            accepted.contains(.firewall) ? [] : state.plan.addresses.filter { $0.service == service.name }
         let blocked = nodes.flatMap { node in addresses.flatMap { blockedPorts(of: $0, on: node) } }
         guard !nodes.isEmpty else { return [] }
         let nameless = (facts?.unidentifiedMounts ?? []).map {
@@ -172,7 +172,7 @@ struct SystemChecks {
     /// The node's own address that is closest to `target`, and so most likely on the interface that its clients use.
     private func address(of node: String, beside target: String) -> String? {
         guard let wanted = IPAddress(target) else { return nil }
-        let floating = Set(state.plan.serviceAddresses.map(\.address))
+        let floating = Set(state.plan.addresses.map(\.address))
         let all = snapshot.survey[node]?.addresses ?? state.cman.nodes[node]?.addresses ?? []
         func distance(_ address: IPAddress) -> [UInt8] { zip(address.networkBytes, wanted.networkBytes).map(^) }
         return all.compactMap { IPAddress($0) }
@@ -207,7 +207,7 @@ struct SystemChecks {
         guard result.isInstalled else {
             return ["the agent or script of \(resource) is missing: install it, and run `crm_resource --cleanup`"]
         }
-        guard service.hiddenVolumes?.contains(resource) != true else { return [] }
+        guard !service.hiddenVolumes.contains(resource) else { return [] }
         let needsStorage = service.needingStorage.contains(resource)
         // Only the exit reason tells a missing program from a file that is still on the other side.
         let isValid =
@@ -267,7 +267,7 @@ extension CmanPlan.Service {
 
     /// `check` is the guard of data that the failed tools leave without an answer.
     func uncheckedParts(in results: [String: ProbeResult], on node: String, of check: Check) -> [Obstacle] {
-        let visible = resources.filter { hiddenVolumes?.contains($0) != true }
+        let visible = resources.filter { !hiddenVolumes.contains($0) }
         return visible.flatMap { results[$0]?.uncheckedParts(of: $0) ?? [] }.map {
             Obstacle(Problem(.unknown, $0), node: node).lasting(HandoverChecks.lag).offering(check, ", or pass")
         }

@@ -69,9 +69,9 @@ extension Check {
 }
 
 extension CmanState {
-    var recorded: [Check] { cman.hasRecords == true ? [.recorded] : [] }
-    var prepared: [Check] { cman.hasRecords == true ? [.prepared] : [] }
-    var updatingFiles: [Action] { cman.hasRecords == true ? [.updateFiles] : [] }
+    var recorded: [Check] { plan.hasRecords ? [.recorded] : [] }
+    var prepared: [Check] { plan.hasRecords ? [.prepared] : [] }
+    var updatingFiles: [Action] { plan.hasRecords ? [.updateFiles] : [] }
 
     /// A node that joins needs all of its services, and in a handover each upgraded node needs those that move.
     fileprivate func receivers(node: UpgradePlan.Node?, handover: Int?) -> (nodes: [String], services: [String]?) {

@@ -88,7 +88,7 @@ struct TestStartChecks {
     }
 
     private func hasApplication(_ clone: CmanPlan.Service) -> Bool {
-        clone.resources.count > (clone.hiddenVolumes ?? []).count + state.fileSystems(of: clone).count
+        clone.resources.count > clone.hiddenVolumes.count + state.fileSystems(of: clone).count
     }
 
     /// Returns the nodes that have not answered.
@@ -162,7 +162,7 @@ struct TestStartChecks {
         var group = TestStart.Group(service.group)
         for resource in service.resources {
             group.startLimits[resource] =
-                state.plan.startLimit ?? service.startLimits?[resource] ?? TestStart.usualStartLimit
+                state.plan.startLimit ?? service.startLimits[resource] ?? TestStart.usualStartLimit
         }
         // Any service of the handover may use GFS2, without naming it in cluster.conf.
         let clustered = state.storage(of: handover).clones.flatMap(state.fileSystems).map(\.mount)
@@ -175,7 +175,7 @@ struct TestStartChecks {
     }
 
     private func addresses(of service: CmanPlan.Service) -> [ServiceAddress] {
-        state.plan.serviceAddresses.filter { $0.service == service.name }
+        state.plan.addresses.filter { $0.service == service.name }
     }
 
     private func ports(of service: CmanPlan.Service) -> [TestStart.Port] {

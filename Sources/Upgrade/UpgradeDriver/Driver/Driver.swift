@@ -98,15 +98,15 @@ package final class Driver {
     package init(_ plan: UpgradePlan, progress: UpgradeProgress, site: any UpgradeSite, options: Options = Options()) {
         var plan = plan
         if options.accepted.contains(.servicesHome) { plan.homes = nil }
-        plan.accepted = Waivers(options.accepted.all + (plan.accepted?.all ?? []).filter { !$0.speaksOfPast })
+        plan.accepted = Waivers(options.accepted.all + plan.accepted.all.filter { !$0.speaksOfPast })
         self.plan = plan
         self.progress = progress
         self.progress.expireDownloads(at: site.now)
         self.site = site
         startedAt = site.now
         self.options = options
-        self.options.accepted = plan.accepted ?? []
-        self.options.expendable += plan.expendable ?? []
+        self.options.accepted = plan.accepted
+        self.options.expendable += plan.expendable
         availability = site.load()
         clients = site.load()
         outageRecord = site.load()

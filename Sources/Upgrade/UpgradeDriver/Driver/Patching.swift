@@ -7,7 +7,7 @@ extension Driver {
 
     /// Asks again, all at once, the nodes on which `plan` found nothing to do.
     func skipIdleNodes() throws {
-        let nodes = plan.nodes.filter { plan.idleNodes?.contains($0.name) == true && !progress.isDone($0.name) }
+        let nodes = plan.nodes.filter { plan.idleNodes.contains($0.name) && !progress.isDone($0.name) }
         guard progress.visit == nil, !nodes.isEmpty else { return }
         if !plan.isPatchRun, let release = plan.system?.release {
             let survey = surveyCluster().survey

@@ -13,7 +13,7 @@ extension GateEvaluation {
         let usesDLM = peers.contains { snapshot.survey[$0.name].map { $0.observed.dlm != .absent } == true }
         let opened = gate.isForRollback ? [] : plan.relay.map { $0.temporaryPorts + $0.lastingPorts } ?? []
         let faults = try setup(of: node).faults(
-            comparedTo: plan.setups?[node.name],
+            comparedTo: plan.setups[node.name],
             usesDLM: usesDLM,
             openedByDriver: opened
         )
@@ -48,12 +48,12 @@ extension GateEvaluation {
     }
 
     func certificates(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
-        let faults = try setup(of: node).certificateFaults(comparedTo: snapshot.plan.setups?[node.name])
+        let faults = try setup(of: node).certificateFaults(comparedTo: snapshot.plan.setups[node.name])
         return faults.map { incomplete(node, $0, .certificates) }
     }
 
     func hostSettings(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
-        let faults = try setup(of: node).lostSettings(comparedTo: snapshot.plan.setups?[node.name])
+        let faults = try setup(of: node).lostSettings(comparedTo: snapshot.plan.setups[node.name])
         return faults.map { incomplete(node, $0, .hostSettings) }
     }
 

@@ -91,7 +91,7 @@ extension ClusterSnapshot {
             ]
         }
         // The default of corosync's main branch since 65f94508.
-        if plan.isUnencrypted == true, now.corosyncFeatures.contains("enforce_encryption") {
+        if plan.isUnencrypted, now.corosyncFeatures.contains("enforce_encryption") {
             let encryption = plan.usesUDP || !isUpgraded ? remedy : "roll this node back, and first plan with --encrypt"
             return ["has a corosync that refuses an unencrypted ring: \(encryption)"]
         }

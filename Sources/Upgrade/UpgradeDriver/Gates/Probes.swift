@@ -50,7 +50,7 @@ extension GateEvaluation {
     func application(on node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
         let isInService = snapshot.progress.nodeInStandby == nil || snapshot.progress.visit?.isInService == true
         guard !isInService else { return ask(.healthy, about: [node]) }
-        let isAsked = snapshot.plan.asksHealthyInStandby && !options.accepted.contains(.applicationInStandby)
+        let isAsked = snapshot.plan.healthyKnowsStandby && !options.accepted.contains(.applicationInStandby)
         return isAsked ? try applicationInStandby() : []
     }
 
@@ -69,7 +69,7 @@ extension GateEvaluation {
         let returned = snapshot.plan.nodes.filter { snapshot.progress.abandoned.map(\.node).contains($0.name) }
         // A retreat may hold another node in standby. The hook is told so, unless it predates that variable.
         let standby = isLeaving ? nil : snapshot.progress.withdrawn.filter { $0 != gate.node?.name }.min()
-        guard standby == nil || snapshot.plan.asksHealthyInStandby && !options.accepted.contains(.applicationInStandby)
+        guard standby == nil || snapshot.plan.healthyKnowsStandby && !options.accepted.contains(.applicationInStandby)
         else { return [] }
         return vetoes(ofRollback: ask(.healthy, about: gate.node.map { [$0] } ?? returned, standby: standby))
     }

@@ -65,7 +65,8 @@ extension GateEvaluation {
     }
 
     private func unmanagedDRBD() -> [Obstacle] {
-        guard let planned = snapshot.plan.drbd, !planned.isEmpty else { return [] }
+        let planned = snapshot.plan.drbd
+        guard !planned.isEmpty else { return [] }
         let answers = site.ask(.readDRBD(isExpected: true), on: Set(planned.values.joined()).sorted(), for: \.asDRBD)
         let silent = answers.filter { $0.node != leavingNode }.obstacles { _ in [] }
         guard silent.isEmpty else { return silent.map(limited) }

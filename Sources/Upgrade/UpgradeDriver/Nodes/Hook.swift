@@ -18,20 +18,6 @@ package enum Hook: String, Codable, Sendable, CaseIterable {
     }
 }
 
-extension UpgradePlan {
-    /// The hooks of the release that made the plan. A file with a later hook's name was not meant as one.
-    package var knownHooks: [Hook] {
-        guard hookNames != nil else { return [.snapshot, .healthy, .upgradeSystem, .restoreSystem, .afterNode] }
-        return Hook.allCases.filter { hook in
-            (hook != .serving || healthyKnowsStandby != nil) && (hook != .convertData || addresses != nil)
-        }
-    }
-
-    /// Release 159edb5 asked `healthy` only whether the application could spare a node, which it may not while one is
-    /// in standby. Release c602605 asked then too.
-    var asksHealthyInStandby: Bool { healthyKnowsStandby ?? (hookNames != nil) }
-}
-
 extension UpgradeStep {
     package var hook: Hook? { Hook.allCases.first { $0.step == self } }
 }

@@ -138,7 +138,7 @@ extension UpgradeSite {
                 case .success(var report):
                     if var pacemaker = report.observed.pacemaker.value {
                         pacemaker.ignoreFailures(startingWith: plan.replicated.compactMap(\.expectedFailure))
-                        let single = plan.singleClones ?? []
+                        let single = plan.singleClones
                         pacemaker.pins.removeAll { $0.reason == .onlyInstance && single.contains($0.resource) }
                         report.observed.pacemaker = .running(pacemaker)
                     }

@@ -85,7 +85,7 @@ extension PacemakerMethod: MethodAdvice {
             outcome.notes.append("Interruptions since \(site.clock(since)) are unknown: the DC has not answered.")
         }
         if !outcome.interruptions.isEmpty {
-            let grace = plan.servesNFS == true ? ", and NFS clients also wait for the server's grace period" : ""
+            let grace = plan.servesNFS ? ", and NFS clients also wait for the server's grace period" : ""
             let origin =
                 outcome.serviceInterruptions.contains { $0.source == .ports }
                 ? "The times are Pacemaker's, unless measured at the ports" : "These are Pacemaker's times"

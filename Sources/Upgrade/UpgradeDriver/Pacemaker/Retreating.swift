@@ -188,7 +188,7 @@ extension PacemakerMethod {
         let unconnected = failure.seen.filter { $0.check == .replication && !$0.isCatchingUp }.map(\.node)
         let cutOff = plan.replicated.compactMap { snapshot.cutOffPrimary(of: $0.resource) }
         if let primary = cutOff.first(where: { unconnected.contains($0.successor) }) {
-            let ban = plan.ban(primary.service, from: primary.successor, role: plan.promotedRole).setting
+            let ban = plan.ban(primary.service, from: primary.successor, role: plan.promotedRoleName).setting
             let copy = ReturningCopy(resource: primary.service.resource, node: primary.successor)
             let own = progress.returningCopies.contains(copy) ? [plan.ban(of: copy).setting] : []
             outcome.remedy = primary.advice(removing: progress.constraints.filter { $0 == ban } + own)

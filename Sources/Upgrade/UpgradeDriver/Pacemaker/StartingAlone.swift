@@ -58,7 +58,7 @@ extension PacemakerMethod {
 
     /// Nil if no data is replicated.
     private func lostWrites(on node: UpgradePlan.Node) -> String? {
-        let names = plan.replicated.map(\.resource) + (plan.drbd?.keys.sorted() ?? [])
+        let names = plan.replicated.map(\.resource) + plan.drbd.keys.sorted()
         guard !names.isEmpty, let visit = progress.visit else { return nil }
         let since = visit.leftServiceAt ?? visit.period.lowerBound
         return "\(node.name) lacks the writes to \(Phrase.commaList(names)) since \(site.clock(since))."

@@ -120,10 +120,10 @@ extension UpgradePlan {
         let steps = renumbered + nodes.map { [$0.name, risk(of: $0, partition)] }
         lines += TextTable.lines(steps.enumerated().map { ["  \($0 + 1)."] + $1 }) + [""]
         lines += updates + (forecast?.lines ?? [])
-        if idleNodes?.count == nodes.count {
+        if idleNodes.count == nodes.count {
             return (lines + ["No node has anything to install.", ""]).joined(separator: "\n")
         }
-        if !isPatchRun, let first = order.first(where: { idleNodes?.contains($0) != true }) {
+        if !isPatchRun, let first = order.first(where: { !idleNodes.contains($0) }) {
             lines.append("`apply` holds after \(first.visible), so that you can test it.")
         }
         if pointOfNoReturn != nil, !announcesVersion, outdatedNodes(in: survey).isEmpty {
@@ -140,7 +140,7 @@ extension UpgradePlan {
     }
 
     private func risk(of node: Node, _ partition: Partition?) -> String {
-        guard idleNodes?.contains(node.name) != true else { return "has nothing to install, and stays in service" }
+        guard !idleNodes.contains(node.name) else { return "has nothing to install, and stays in service" }
         guard node.kind == .cluster else { return "\(node.kind.rawValue) node" }
         let others = clusterNodes.filter { $0.name != node.name }
         let needed = others.filter { others.count == 1 || partition?.stopping(node.id).losing([$0.id]).isSafe == false }

@@ -101,7 +101,7 @@ package struct Forecast: Sendable {
         for switchover in moves where switchover.kind == .switchover && phases[index].phase == .departure {
             guard let service = plan.replicated.first(where: { $0.resource == switchover.resource }) else { continue }
             let candidates = service.nodes.filter { node in
-                let ban = CIBSetting.location(resource: service.topLevel, node: node, role: plan.promotedRole)
+                let ban = CIBSetting.location(resource: service.topLevel, node: node, role: plan.promotedRoleName)
                 return node != switchover.from && !script[index].contains { $0.change.setting == ban }
             }
             for position in result.indices where candidates.count > 1 && result[position].to == switchover.to {
@@ -112,8 +112,8 @@ package struct Forecast: Sendable {
     }
 
     private mutating func checkTakeover(from node: UpgradePlan.Node, before: [ResourceInstance]) {
-        guard plan.accepted?.contains(.takeover) != true else { return }
-        let required = before.filter { $0.isRunning && plan.expendable?.contains($0.resource) != true }
+        guard !plan.accepted.contains(.takeover) else { return }
+        let required = before.filter { $0.isRunning && !plan.expendable.contains($0.resource) }
         let down = node.stranded(required, now: instances)
         guard !down.isEmpty else { return }
         let summary = "no other node would take over \(Phrase.commaList(down)) from \(node.name)"

@@ -4,7 +4,7 @@ import Reporting
 extension UpgradePlan {
     /// `checks` has the output of the hook `check`, by node.
     package func outlook(checks: [String: HookOutput], forecast: Forecast?) -> [String] {
-        let visited = order.filter { idleNodes?.contains($0) != true }
+        let visited = order.filter { !idleNodes.contains($0) }
         guard method != .reload, !visited.isEmpty else { return [] }
         var lines: [String] = []
         if system != nil {
@@ -25,7 +25,7 @@ extension UpgradePlan {
         }
         let effects = [
             ("Interrupted by a move or a restart", resources(.move, .switchover, .restart)),
-            ("Down while a node is away", resources(.stop, .demote).filter { expendable?.contains($0) == true }),
+            ("Down while a node is away", resources(.stop, .demote).filter { expendable.contains($0) }),
             ("Still down at the end", forecast.leftStopped),
         ]
         return lines + effects.filter { !$0.1.isEmpty }.map { "\($0.0): \(Phrase.shortList($0.1))." }

@@ -123,7 +123,7 @@ package struct UpgradePlan: Codable, Sendable {
 
     package static let configurationPath = "/etc/corosync/corosync.conf"
     package static let oldConfigurationPath = "/etc/corosync/corosync-old.conf"
-    package static let currentVersion = 1
+    package static let currentVersion = 2
     package static let usualAnswerLifetime = Double(ClusterObservation.lifetime.milliseconds) / 1000
     private static let assumedPatchTime = 1800.0
     private static let assumedUpgradeTime = 7200.0
@@ -142,66 +142,56 @@ package struct UpgradePlan: Codable, Sendable {
     /// Nil if the systems stay as they are.
     package var system: SystemChange?
     package var relay: Relay?
-    package var cman: CmanPlan? {
-        get { migration }
-        set { migration = newValue }
-    }
-    /// Its key in plan.json.
-    private var migration: CmanPlan?
+    package var cman: CmanPlan?
     /// For `reload`, the present configuration and then each later one. For `relay`, one for each node with a `newID`.
     package var stages: [Stage] = []
     /// Changes to the CIB that let the old one of two nodes win a fence race.
     package var fenceDelays: [CIBChange] = []
     /// The directory of the hooks.
     package var hooks: String?
-    /// The hooks that `plan` found there; nil in a plan of release 159edb5.
-    package var hookNames: [Hook]?
+    /// The hooks that `plan` found there.
+    package var hookNames: [Hook] = []
+    /// Those that may be added later. A file with any other hook's name was not meant as one.
+    package var knownHooks = Hook.allCases
     package var sshConfiguration: String?
     /// The executable for nodes that lack one, if it is not the driver's own.
     package var program: String?
-
-    // A plan of release 159edb5 has none of the rest.
-
     /// The shipped hooks that a patch run uses, and their directory within the plan's.
-    package var shippedHooks: [Hook]?
+    package var shippedHooks: [Hook] = []
     package var shippedHookDirectory: String?
     /// The nodes on which the hook `check` found nothing to do, or which have the new release already.
-    package var idleNodes: [String]?
+    package var idleNodes: [String] = []
     /// The redundancy with which the upgrade begins.
-    package var services: [ServiceBaseline]?
+    package var services: [ServiceBaseline] = []
     /// The name of that role in the CIB's schema.
-    package var promotedRoleName: String?
-    package var servesNFS: Bool?
+    package var promotedRoleName = "Promoted"
+    package var servesNFS = false
     /// With `--failback`, where the services ran.
     package var homes: [ResourceInstance]?
     /// By node.
-    package var setups: [String: HostSetup]?
-    /// By package, the resources that need it.
+    package var setups: [String: HostSetup] = [:]
+    /// By package, the resources that need it; nil unless a patch run has asked the nodes.
     package var neededPackages: [String: [String]]?
     /// `--allow-stop` and `--accept` of `plan`.
-    package var expendable: [String]?
-    package var accepted: Waivers?
-
-    // A plan of release c602605 has none of the rest.
-
+    package var expendable: [String] = []
+    package var accepted: Waivers = []
+    package var answers = PlanAnswers()
     /// Whether the hook `healthy` is written to be asked while a node is in standby.
-    package var healthyKnowsStandby: Bool?
+    package var healthyKnowsStandby = false
     /// The nodes of each DRBD resource that no promotable clone manages.
-    package var drbd: [String: [String]]?
+    package var drbd: [String: [String]] = [:]
     /// The promotable clones with `clone-max=1`, which move like plain resources.
-    package var singleClones: [String]?
+    package var singleClones: [String] = []
     /// Whether corosync.conf names neither a cipher nor a hash.
-    package var isUnencrypted: Bool?
-
-    // A plan of release ccf11bb has none of the rest.
-
+    package var isUnencrypted = false
     /// `--query-timeout` and `--start-timeout`, in seconds.
     package var queryTimeout: UInt16?
     package var startTimeout: UInt16?
     /// Set only in the copy that the hooks can read while `plan` is still running.
-    package var isDraft: Bool?
+    package var isDraft = false
     /// Where clients reach the services.
-    package var addresses: [ServiceAddress]?
+    package var addresses: [ServiceAddress] = []
+    package var missingSafeguards: [MissingSafeguard] = []
 
     package init(id: String, method: Method) {
         self.id = id
@@ -216,11 +206,10 @@ package struct UpgradePlan: Codable, Sendable {
     /// Replaces the driver's own limits on the start of a resource, and on the silence of a port after it.
     package var startLimit: Double? { startTimeout.map(Double.init) }
 
-    package func accepts(_ waiver: Waiver) -> Bool { accepted?.covers(waiver) == true }
+    package func accepts(_ waiver: Waiver) -> Bool { accepted.covers(waiver) }
 
     package var isPatchRun: Bool { system?.patchReboot != nil }
     package var skipsIdleNodes: Bool { isPatchRun && system?.reboot != .always }
-    var promotedRole: String { promotedRoleName ?? "Promoted" }
 
     /// How many seconds a node is expected to need before one has been timed.
     package var assumedNodeTime: Double {
@@ -228,7 +217,7 @@ package struct UpgradePlan: Codable, Sendable {
     }
 
     package func directory(of hook: Hook) -> String? {
-        shippedHooks?.contains(hook) == true ? shippedHookDirectory : hooks
+        shippedHooks.contains(hook) ? shippedHookDirectory : hooks
     }
 
     /// With `--no-reboot`, a pending reboot is no work.
@@ -267,7 +256,7 @@ package struct UpgradePlan: Codable, Sendable {
             return false
         }
         // They become arguments on the nodes.
-        guard serviceAddresses.flatMap(\.endpoints).allSatisfy({ Endpoint($0.text) == $0 }) else { return false }
+        guard addresses.flatMap(\.endpoints).allSatisfy({ Endpoint($0.text) == $0 }) else { return false }
         return !files.contains { $0.name.contains("/") }
     }
 

@@ -140,7 +140,7 @@ extension ClusterSnapshot {
         case .canWaitInStandby:
             let members = report?.observed.corosync.value?.members.count ?? .max
             guard members >= plan.clusterNodes.count, state(of: node) != .online else { return false }
-            return instances == nil || missingInstances(expendable: plan.expendable ?? []).isEmpty
+            return instances == nil || missingInstances(expendable: plan.expendable).isEmpty
         case .hasServicesOnTrial:
             return !hasLeft(node) && !isLastOldNode(node) && !servicesOnTrial(without: node).isEmpty
         case .hasServicesToMove, .hasServicesToTry:

@@ -60,7 +60,7 @@ struct MoveGates {
     var hook: [Check] {
         guard hooks.contains(.healthy) else { return [] }
         guard side == .old else { return [cman == nil ? .application : .applicationOnEitherSide] }
-        guard plan.shippedHooks?.contains(.healthy) != true else { return [] }
+        guard !plan.shippedHooks.contains(.healthy) else { return [] }
         return [cman == nil ? .applicationInRollback : .applicationInReturn]
     }
 

@@ -28,7 +28,7 @@ struct Projection {
             try prepare(gate: procedure.reloadGate(stage: index))
             try add(procedure.reloading(stage: index))
         }
-        for name in plan.idleNodes ?? [] where !procedure.progress.hasStarted(.prepare) {
+        for name in plan.idleNodes where !procedure.progress.hasStarted(.prepare) {
             procedure.progress.add(JournalEntry(time: 0, step: .skip, state: .done, node: name))
         }
         if let first = procedure.nextVisit { try prepare(gate: first.firstGate) }

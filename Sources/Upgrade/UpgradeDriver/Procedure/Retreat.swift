@@ -35,7 +35,7 @@ extension Procedure {
         for service in services {
             // A promotion that is still being tried might succeed just as the old copy returns.
             steering += service.nodes.filter(progress.updated.contains).map { promotionBan(service, from: $0) }
-            let ban = plan.ban(service, from: name, role: plan.promotedRole)
+            let ban = plan.ban(service, from: name, role: plan.promotedRoleName)
             guarding.append(.when(.hasPrimary(service.resource, besides: name), .set(ban)))
             guarding.append(.when(.lacksPrimary(service.resource, besides: name), .restore(ban.setting)))
             releasing.append(.restore(ban.setting))
@@ -131,7 +131,10 @@ extension Procedure {
     }
 
     private func promotionBan(_ service: ServiceBaseline, from node: String) -> Action {
-        .when(.promotionKeepsFailing(service.resource), .set(plan.ban(service, from: node, role: plan.promotedRole)))
+        .when(
+            .promotionKeepsFailing(service.resource),
+            .set(plan.ban(service, from: node, role: plan.promotedRoleName))
+        )
     }
 
     private func gate(sparing node: UpgradePlan.Node, and more: [Check] = []) -> GateDefinition {

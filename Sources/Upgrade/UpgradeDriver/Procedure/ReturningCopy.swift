@@ -28,7 +28,7 @@ extension UpgradePlan {
 
     func ban(of copy: ReturningCopy) -> CIBChange {
         let resource = service(of: copy)?.topLevel ?? copy.resource
-        return CIBChange(.staleCopy(resource: resource, node: copy.node, role: promotedRole), "-INFINITY")
+        return CIBChange(.staleCopy(resource: resource, node: copy.node, role: promotedRoleName), "-INFINITY")
     }
 
     func mark(of copy: ReturningCopy) -> NodeChange? {

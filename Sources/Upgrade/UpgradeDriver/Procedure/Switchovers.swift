@@ -3,7 +3,7 @@ import UpgradeModel
 
 /// The constraints with which the driver moves services. The procedure sets them, and the forecast simulates them.
 extension UpgradePlan {
-    package var replicated: [ServiceBaseline] { services ?? [] }
+    package var replicated: [ServiceBaseline] { services }
 
     /// The services whose primary may have to leave `node`.
     func switchable(on node: Node) -> [ServiceBaseline] {
@@ -18,8 +18,8 @@ extension UpgradePlan {
     /// Moves the primary away from `node`; nil if the node's standby is the way to do that.
     func eviction(of service: ServiceBaseline, from node: String) -> CIBChange? {
         switch service.kind.application.switchover {
-        case .standby: olderReplica(of: service) == .follows ? ban(service, from: node, role: promotedRole) : nil
-        case .roleBan: ban(service, from: node, role: promotedRole)
+        case .standby: olderReplica(of: service) == .follows ? ban(service, from: node, role: promotedRoleName) : nil
+        case .roleBan: ban(service, from: node, role: promotedRoleName)
         case .cloneBan: ban(service, from: node, role: nil)
         }
     }
@@ -33,7 +33,7 @@ extension UpgradePlan {
     func steering(of service: ServiceBaseline, from node: String, waiting: [String]) -> [CIBChange] {
         let others = service.nodes.filter { $0 != node }
         guard service.kind.application.promotesAnyReplica, !others.allSatisfy(waiting.contains) else { return [] }
-        return others.filter(waiting.contains).map { ban(service, from: $0, role: promotedRole) }
+        return others.filter(waiting.contains).map { ban(service, from: $0, role: promotedRoleName) }
     }
 
     /// Returns the primary to its original node. A preference would outweigh the agent's verdict on that copy, so these
@@ -43,11 +43,11 @@ extension UpgradePlan {
         let others = service.nodes.filter { $0 != home }
         return others.flatMap { current in
             // The bystanders come first, or one of them could be promoted in between.
-            let bystanders = others.filter { $0 != current }.map { ban(service, from: $0, role: promotedRole) }
+            let bystanders = others.filter { $0 != current }.map { ban(service, from: $0, role: promotedRoleName) }
             let keepsRunning = service.kind.application.promotesAnyReplica
             let own =
                 eviction(of: service, from: current)
-                ?? ban(service, from: current, role: keepsRunning ? promotedRole : nil)
+                ?? ban(service, from: current, role: keepsRunning ? promotedRoleName : nil)
             return (bystanders + [own]).map { PlannedChange($0, ifPrimaryOf: service.resource, isOn: current) }
         }
     }
@@ -115,7 +115,7 @@ extension VisitProcedure {
         var actions = bans.map { Action.restore($0.change.setting) }
         // An abandoned retreat leaves its bans.
         let leftovers = plan.switchable(on: node).flatMap { service in
-            [plan.promotedRole, nil].map { plan.ban(service, from: node.name, role: $0).setting }
+            [plan.promotedRoleName, nil].map { plan.ban(service, from: node.name, role: $0).setting }
         }
         let others = preferences + leftovers.filter { !bans.map(\.change.setting).contains($0) }
         if mayHarmServices, !others.isEmpty { actions.append(.removeConstraints(others)) }

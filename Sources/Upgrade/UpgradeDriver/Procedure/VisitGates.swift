@@ -40,7 +40,7 @@ extension VisitProcedure {
     /// The same for the last node with the old Pacemaker.
     var finalTrialGate: GateDefinition {
         var checks: [Check] = [.servicesSurvive] + stopChecks + ports + [.consent]
-        if plan.asksHealthyInStandby, hooks.contains(.healthy) { checks.append(.applicationInStandby) }
+        if plan.healthyKnowsStandby, hooks.contains(.healthy) { checks.append(.applicationInStandby) }
         checks += servingHook
         return gate(.pointOfNoReturn, checks, if: .isLastOldMember, duration: .trial)
     }

@@ -3,7 +3,7 @@ import Reporting
 /// The output of `ringbridge upgrade apply --dry-run`.
 package struct DryRun: Encodable, Sendable {
     private enum CodingKeys: CodingKey {
-        case event, steps, cost, notes
+        case event, steps, cost, notes, missingSafeguards
     }
 
     let event = "dry-run"
@@ -16,6 +16,7 @@ package struct DryRun: Encodable, Sendable {
     var mayFenceEarly = false
     /// With `--test-failover`.
     var cost: [String]?
+    var missingSafeguards: [MissingSafeguard]?
 
     package var text: String {
         guard !steps.isEmpty else { return "No step remains.\n" }
@@ -43,6 +44,7 @@ package struct DryRun: Encodable, Sendable {
         if !checks.isEmpty {
             lines += [""] + TextTable.lines([["check", "passes when"]] + checks.map { [$0.name, $0.requirement] })
         }
+        if let missingSafeguards { lines += [""] + missingSafeguards.map(\.sentence) }
         if let notes, !notes.isEmpty { lines += [""] + notes.map(\.visible) }
         return (lines + [""]).joined(separator: "\n")
     }
@@ -64,7 +66,8 @@ extension Driver {
                 holdsAfterFirstNode: !plan.isPatchRun && !progress.hasDone(.hold) && progress.upgraded.isEmpty,
                 finishingSteps: method.finishingSteps,
                 mayFenceEarly: method.hasFenceRace,
-                cost: options.testsFailover ? method.costOfFailoverTest : nil
+                cost: options.testsFailover ? method.costOfFailoverTest : nil,
+                missingSafeguards: missingSafeguards
             )
         } catch let lost as LostConnection {
             throw lost.outcome

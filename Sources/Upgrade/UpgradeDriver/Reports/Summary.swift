@@ -6,7 +6,7 @@ extension Driver {
     func addSummary(to outcome: inout DriverOutcome) {
         outcome.report = pastVisits.map(method.row)
         outcome.interruptions = interruptions.sorted { ($0.start, $0.resource) < ($1.start, $1.resource) }
-        outcome.serviceInterruptions = outcome.interruptions.merged(by: plan.serviceAddresses.map(\.names))
+        outcome.serviceInterruptions = outcome.interruptions.merged(by: plan.addresses.map(\.names))
         outcome.outages = outageRecord.outages
         outcome.withoutRedundancy = availability.gaps
         outcome.skipped = plan.order.filter(progress.skipped.contains)

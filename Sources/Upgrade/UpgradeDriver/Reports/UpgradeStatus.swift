@@ -32,6 +32,7 @@ package struct UpgradeStatus: Encodable, Sendable {
     /// Whether the driver has changed the fence delays, and has yet to restore them.
     var changesFenceDelays: Bool?
     var shiftedVotes: ShiftedVotes?
+    var missingSafeguards: [MissingSafeguard]?
 
     /// How many steps the text shows before the current one, and after it.
     private static let shownSteps = (before: 3, after: 5)
@@ -87,7 +88,7 @@ package struct UpgradeStatus: Encodable, Sendable {
             lines.append("The fence delays favour the unchanged node until it stops, or the run ends.")
         }
         if let shiftedVotes { lines.append("The votes are shifted: \(shiftedVotes.summary).") }
-        return lines + [next]
+        return lines + (missingSafeguards ?? []).map(\.sentence) + [next]
     }
 
     private func stepLines(clock: (Double) -> String) -> [String] {
@@ -161,7 +162,8 @@ extension Driver {
                 ?? options.completingCommands(in: advice.joined(separator: " ")),
             services: snapshot.flatMap(method.services),
             changesFenceDelays: changesFenceDelays ? true : nil,
-            shiftedVotes: snapshot.flatMap(method.shiftedVotes)
+            shiftedVotes: snapshot.flatMap(method.shiftedVotes),
+            missingSafeguards: missingSafeguards
         )
     }
 

@@ -52,7 +52,7 @@ extension CmanPlanner {
             settings.set(["standby", "keyFile"], to: NodePaths.bridgeKey)
         }
         let hasStandby = cman.bridgeHosts.count == Self.hostCount
-        cman.ports?.bridge = [conf.port] + (hasStandby ? [StandbySettings.defaultPort] : [])
+        cman.ports.bridge = [conf.port] + (hasStandby ? [StandbySettings.defaultPort] : [])
         try storeFinalRing(ConfigurationEdit.removingKnetMTU(UpgradeCautions.safeKnetMTU, from: ringText, ring))
         // The bridge has copies of its own, so that /etc/corosync of a separate host stays as it is.
         let ownRing = ConfigurationEdit.settingKeyFile(NodePaths.bridgeKey, in: ringText, ring)

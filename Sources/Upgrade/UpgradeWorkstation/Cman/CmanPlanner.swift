@@ -95,7 +95,6 @@ final class CmanPlanner {
             isSecret: true
         )
         cman = CmanPlan(first.generation, clusterConf: file, version: Int(conf.version))
-        cman.hasRecords = true
     }
 
     /// Each part relies on those before it.
@@ -103,6 +102,7 @@ final class CmanPlanner {
         let parts: [() throws -> Void] = [
             refusePacemaker, chooseMethod, awaitServices, arrange, inspectNodes, inspectStorage, checkDowntime,
             measureMySQL, convert, measureServices, checkTarget, checkCluster, checkCmanClients, recordSystems,
+            askQuestions,
         ]
         for part in parts where !planner.hasFailed { try part() }
     }

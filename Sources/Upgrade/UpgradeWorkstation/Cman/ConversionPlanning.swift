@@ -156,7 +156,7 @@ extension CmanPlanner {
                 let isReplicated =
                     !hostStorage.dualPrimaries.isEmpty || legacy.resources.contains { $0.storageRole == .replica }
                 let hidden = members.filter { $0.type == "LVM-activate" && (isReplicated || $0.needsLocks) }
-                if !hidden.isEmpty { service.hiddenVolumes = hidden.map(\.id) }
+                service.hiddenVolumes = hidden.map(\.id)
                 return service
             }
             var planned = CmanPlan.Handover(services, position: handover.position)
@@ -165,10 +165,10 @@ extension CmanPlanner {
         }
         try planAgents(installer: installer, for: all)
         let clones = cman.handovers.flatMap { $0.storage?.clones ?? [] }
-        let hidden = (clones + cman.services).flatMap { $0.hiddenVolumes ?? [] }
+        let hidden = (clones + cman.services).flatMap { $0.hiddenVolumes }
         if !hidden.isEmpty {
             let task = "the volume groups of \(Phrase.list(hidden)), which the new side can read only in the handover"
-            cman.uncheckedTasks?.append(task)
+            cman.uncheckedTasks.append(task)
         }
         guard let confirming = all.first(where: { $0.type == AgentInstaller.confirmingAgent }) else { return }
         let summary =

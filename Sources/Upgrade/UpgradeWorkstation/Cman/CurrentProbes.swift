@@ -17,7 +17,7 @@ extension CmanPlan {
                 // A stored probe that stays prints no answer, and so opens no gate.
                 guard let legacy = services[stored.name] else { return stored }
                 var service = stored
-                service.probes = legacy.probes(besides: storage, stoppedStatuses: stored.stoppedStatuses ?? [:])
+                service.probes = legacy.probes(besides: storage, stoppedStatuses: stored.stoppedStatuses)
                 service.subjects = legacy.subjects
                 return service
             }

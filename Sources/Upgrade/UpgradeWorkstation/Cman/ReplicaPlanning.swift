@@ -14,7 +14,7 @@ extension CmanPlanner {
         for name in plan.order {
             for resource in surveys[name]?.primaries ?? [] { primaries[resource, default: []].append(name) }
         }
-        if cman.lockUsers != nil {
+        if !cman.lockUsers.isEmpty {
             hostStorage.dualPrimaries = primaries.filter { $0.value.count > 1 }.sorted { $0.key < $1.key }
                 .map { .init($0.key, nodes: $0.value) }
         }
@@ -50,7 +50,7 @@ extension CmanPlanner {
     }
 
     private var hasLocksOnReplica: Bool {
-        guard cman.lockUsers != nil else { return false }
+        guard !cman.lockUsers.isEmpty else { return false }
         let devices = surveys.values.flatMap(\.mounted).map(\.device) + hostStorage.mounts.map(\.device)
         let neighbours = document.services.filter(\.needsLocks).flatMap(\.resources)
         return neighbours.contains { [.replica, .replicaScript].contains($0.storageRole) }

@@ -45,7 +45,7 @@ extension CmanPlanner {
         case .equalVotes: planner.note("quorum", "all nodes have the same votes, so each gets one")
         case .reloadable:
             try storeFinalRing(text)
-            cman.startsQuorumDevice = ring.quorumDevice == nil ? nil : true
+            cman.startsQuorumDevice = ring.quorumDevice != nil
             cman.quorumServer = ring.quorumServer
             let change = ring.quorumDevice == nil ? "applies the configured votes" : "adds the quorum device"
             planner.note("quorum", "each upgraded node has one vote until `finish`, which \(change)")

@@ -208,7 +208,7 @@ extension CmanPlanner {
 
     private func limits(of service: CmanPlan.Service) -> String? {
         let limits = service.resources.compactMap { name in
-            (plan.startLimit ?? service.startLimits?[name]).map { (name: name, seconds: $0) }
+            (plan.startLimit ?? service.startLimits[name]).map { (name: name, seconds: $0) }
         }
         guard let shortest = limits.map(\.seconds).min() else { return nil }
         let slow = limits.filter { $0.seconds > shortest }

@@ -10,15 +10,15 @@ extension Planner {
         plan.hookNames = found
         if let directory = plan.hooks { findings += try Self.findings(ofHooks: found, in: directory) }
         if plan.isPatchRun { try shipHooks(besides: found) }
-        plan.healthyKnowsStandby = plan.shippedHooks?.contains(.healthy) == true || Self.knowsStandby(plan.hooks)
+        plan.healthyKnowsStandby = plan.shippedHooks.contains(.healthy) || Self.knowsStandby(plan.hooks)
         site.learn(plan)
         guard let system = plan.system else { return }
         if plan.hasPacemaker, !plan.method.leavesCman, found.contains(.healthy), !found.contains(.serving),
-            plan.healthyKnowsStandby == false
+            !plan.healthyKnowsStandby
         {
             let summary =
                 "no hook will test the application while a node is in standby: "
-                + "unlike 0.2.0, this version asks healthy then only if it mentions \(Self.standbyVariable)"
+                + "healthy is asked then only if it mentions \(Self.standbyVariable)"
             let remedy = "add a hook serving; if healthy can succeed without a node, `ln -s healthy serving` will do"
             findings.append(.warn(summary, remedy: remedy, about: "hooks"))
         }
@@ -77,7 +77,7 @@ extension Planner {
                     findings += output.warnings.map { Finding(.warning, about: "hooks", "\(node): \($0)") }
                     guard hook == .check else { continue }
                     checks[node] = output
-                    if plan.hasNothingToDo(output) { plan.idleNodes = (plan.idleNodes ?? []) + [node] }
+                    if plan.hasNothingToDo(output) { plan.idleNodes.append(node) }
                 }
             }
             guard !findings[before...].contains(where: { $0.severity == .critical }) else { continue }
@@ -90,7 +90,7 @@ extension Planner {
         let shown = 10
         let updates = updates
         let lines = plan.order.flatMap { node -> [String] in
-            guard let list = updates[node], plan.idleNodes?.contains(node) != true else { return [] }
+            guard let list = updates[node], !plan.idleNodes.contains(node) else { return [] }
             guard !list.isEmpty else { return ["\(node) installs nothing, and only reboots."] }
             if let same = plan.order.first(where: { updates[$0] == list }), same != node {
                 return ["\(node) installs the same as \(same)."]

@@ -7,7 +7,7 @@ extension Planner {
     func checkNeededPackages() throws {
         guard plan.system != nil, plan.hasPacemaker, let dc = plan.dc(in: survey) else { return }
         let text = try ask(.readCIB, on: dc, for: \.asText)
-        let nodes = plan.nodes.filter { $0.onlyVotes != true && plan.idleNodes?.contains($0.name) != true }
+        let nodes = plan.nodes.filter { $0.onlyVotes != true && !plan.idleNodes.contains($0.name) }
         var needs = PackageNeeds(updates: updates, accepted: request.accepted)
         for answer in site.ask(.readNeededPackages(cib: text), on: nodes.map(\.name), for: \.asLists) {
             switch answer.result {

@@ -12,7 +12,7 @@ extension Planner.Result {
 
     /// What concerns the whole cluster, and then a paragraph for each service.
     private func outlookLines(width: Int) -> [String] {
-        let services = (plan.cman?.services.map(\.name) ?? []) + plan.serviceAddresses.map(\.service)
+        let services = (plan.cman?.services.map(\.name) ?? []) + plan.addresses.map(\.service)
         let known = Set(services)
         var general: [String] = []
         var byService: [String: [String]] = [:]

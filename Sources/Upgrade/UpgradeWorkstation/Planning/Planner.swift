@@ -38,6 +38,9 @@ package final class Planner {
         package var failsBack = false
         package var expendable: [String] = []
         package var accepted: Waivers = []
+        package var answers = PlanAnswers()
+        /// Puts questions to the administrator; nil without a terminal.
+        package var dialogue: (@Sendable ([OpenQuestion]) -> [Bool?])?
         package var queryTimeout: UInt16?
         package var startTimeout: UInt16?
         package var ports = PortCorrections()
@@ -67,7 +70,7 @@ package final class Planner {
             try container.encode(plan.method, forKey: .method)
             try container.encode(plan.order, forKey: .order)
             try container.encodeIfPresent(details.pointOfNoReturn, forKey: .pointOfNoReturn)
-            try container.encodeIfPresent(plan.hookNames, forKey: .hooks)
+            try container.encode(plan.hookNames, forKey: .hooks)
             try container.encodeIfPresent(details.forecast, forKey: .forecast)
             try container.encode(details.updates, forKey: .updates)
             try container.encode(outlook, forKey: .outlook)
@@ -101,6 +104,7 @@ package final class Planner {
         self.progress = progress
         plan = UpgradePlan(id: AgentProtocol.digest(of: Self.randomBytes(16)), method: .rolling)
         plan.accepted = request.accepted
+        plan.answers = request.answers
         plan.queryTimeout = request.queryTimeout
         plan.startTimeout = request.startTimeout
         plan.hooks = try absolute(request.hooks)

@@ -91,7 +91,7 @@ extension Planner {
         for answer in site.ask(.readHostSetup, on: plan.clusterNodes.map(\.name), for: \.asHostSetup) {
             let name = answer.node
             switch answer.result {
-            case .failure where plan.accepted?.contains(.firewall) == true: continue
+            case .failure where plan.accepted.contains(.firewall): continue
             case .failure(let obstacle):
                 fail("firewall", obstacle.sentence, remedy: "repair firewalld there, or pass --accept firewall")
             case .success(var setup):

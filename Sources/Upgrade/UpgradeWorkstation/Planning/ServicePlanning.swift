@@ -27,7 +27,7 @@ extension Planner {
     func checkReplicas() {
         recordDRBD()
         refuseUnpairedEnqueueServers()
-        let names = plan.replicated.map(\.resource) + (plan.drbd?.keys.sorted() ?? [])
+        let names = plan.replicated.map(\.resource) + plan.drbd.keys.sorted()
         guard !names.isEmpty else { return }
         progress("asking the applications")
         let obstacles = driver.replicaObstacles()
@@ -39,7 +39,7 @@ extension Planner {
         }
         checkAbsence()
         findings += plan.findingsOnTrial + plan.findingsOnBundles
-        let hasOwnHook = plan.hookNames?.contains(.healthy) == true
+        let hasOwnHook = plan.hookNames.contains(.healthy)
         for service in plan.replicated {
             guard let blindSpot = service.kind.application.blindSpot else { continue }
             let summary = "for \(service.resource), Ringbridge cannot verify \(blindSpot)"
@@ -101,7 +101,7 @@ extension Planner {
     func simulateSteps() {
         guard let cib, let dc = plan.dc(in: survey) else { return }
         progress("simulating every step")
-        var forecast = Forecast(of: plan, in: survey, skipped: Set(plan.idleNodes ?? []))
+        var forecast = Forecast(of: plan, in: survey, skipped: Set(plan.idleNodes))
         let script = forecast.script
         do {
             let results = try site.ask(.simulate(script), on: dc) { $0.asSimulation(count: script.count) }

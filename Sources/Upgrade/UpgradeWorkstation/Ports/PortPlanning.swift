@@ -58,8 +58,8 @@ extension Planner {
             return fail(Self.subject, error.problem, remedy: error.remedy)
         }
         keepAnsweringPorts()
-        plan.addresses?.removeAll { $0.node != nil && $0.ports.isEmpty }
-        for address in plan.serviceAddresses where address.ports.isEmpty {
+        plan.addresses.removeAll { $0.node != nil && $0.ports.isEmpty }
+        for address in plan.addresses where address.ports.isEmpty {
             note(
                 Self.subject,
                 "not checked: \(address.service) has no known TCP port on \(address.address), "
@@ -71,7 +71,7 @@ extension Planner {
 
     /// The ports, and how long each may take, in sentences.
     var portOutlook: [String] {
-        let measured = Dictionary(grouping: plan.serviceAddresses.filter { !$0.ports.isEmpty }, by: \.service)
+        let measured = Dictionary(grouping: plan.addresses.filter { !$0.ports.isEmpty }, by: \.service)
         return measured.sorted { $0.key < $1.key }.flatMap { service, addresses in
             let ports = addresses.flatMap { address in
                 address.ports.map { port in
@@ -149,7 +149,7 @@ extension Planner {
 
     /// A port that no other node reaches now, as behind a firewall, cannot be asked later either.
     private func keepAnsweringPorts() {
-        let targets = plan.serviceAddresses.flatMap { address in
+        let targets = plan.addresses.flatMap { address in
             address.ports.map { port in
                 var target = PortTarget(
                     address.endpoint(of: port),
@@ -169,7 +169,7 @@ extension Planner {
             case .failure(let obstacle): warn("not measured: the ports as seen from \(obstacle.sentence)", "fix that")
             }
         }
-        plan.addresses = plan.serviceAddresses.map { address in
+        plan.addresses = plan.addresses.map { address in
             var measured = address
             measured.ports = address.ports.compactMap { measure($0, of: address, in: rounds) }
             return measured

@@ -51,7 +51,7 @@ struct RecordedService: Sendable {
 
     init(_ service: LegacyService, in plan: UpgradePlan) {
         self.init(name: service.name, nodes: service.nodes)
-        ports = plan.serviceAddresses.filter { $0.service == name }.flatMap(\.ports).map(\.number)
+        ports = plan.addresses.filter { $0.service == name }.flatMap(\.ports).map(\.number)
         let hasServer = ports.contains(ServiceAddress.Port.nfs)
         servesNFS3 = hasServer ? ports.contains(ServiceAddress.Port.rpcbind) : service.servesNFS
         addresses = service.resources.compactMap(\.address)

@@ -25,8 +25,7 @@ struct Hooks {
     /// The hooks that `plan` recorded, and those that were added since.
     static func expected(by plan: UpgradePlan) -> [Hook] {
         let all =
-            present(in: plan.hooks).filter(plan.knownHooks.contains) + (plan.hookNames ?? [])
-            + (plan.shippedHooks ?? [])
+            present(in: plan.hooks).filter(plan.knownHooks.contains) + plan.hookNames + plan.shippedHooks
         return Hook.allCases.filter(all.contains)
     }
 
@@ -50,7 +49,7 @@ struct Hooks {
             "OLD_ADDRESS": plan.cman?.nodes[node.name]?.oldAddress?.text,
             "NEW_ADDRESS": plan.cman?.nodes[node.name]?.newAddress?.text,
             "SECOND_ADDRESS": plan.cman?.nodes[node.name]?.secondAddress?.text,
-            "PREPARATION": plan.cman?.hasRecords == true
+            "PREPARATION": plan.hasRecords
                 ? RecordStore(in: planDirectory).directory(of: node.name) : nil,
             "SERVICES": services.isEmpty ? nil : services.joined(separator: "\n"),
             "METHOD": plan.method.rawValue,

@@ -114,20 +114,15 @@ package final class PlanDirectory {
 
     package func requestPause() throws { try SmallFile.replace(pausePath, with: []) }
 
-    /// The plan, whose files are checked against it.
+    /// The plan, whose files are checked against it. Only the driver saves it in the current version.
     package func plan() throws -> UpgradePlan {
-        struct Header: Decodable { var version: Int }
         guard access(planPath, F_OK) == 0 else {
             throw Self.error(path, "has no plan.json", "run `ringbridge upgrade plan` until it passes")
         }
         let bytes = try SmallFile.read(planPath)
-        if let version = (try? JSON.read(Header.self, from: bytes))?.version, version > UpgradePlan.currentVersion {
-            throw Self.error(planPath, "has format version \(version)", "use the release of Ringbridge that wrote it")
-        }
-        guard var plan = try? JSON.read(UpgradePlan.self, from: bytes), plan.isConsistent else {
-            throw Self.error(planPath, "is damaged", "restore it, or plan again if `apply` has not run yet")
-        }
-        guard plan.isDraft != true else {
+        let file = try PlanFile(bytes, at: planPath)
+        var plan = file.plan
+        guard !plan.isDraft else {
             throw Self.error(
                 planPath,
                 "is from a `plan` that has not ended",
@@ -137,7 +132,11 @@ package final class PlanDirectory {
         for file in plan.files { _ = try content(of: file) }
         if let file = plan.cman?.clusterConf { try plan.cman?.deriveProbes(from: content(of: file)) }
         // The directory may have been moved.
-        if plan.shippedHooks != nil { plan.shippedHookDirectory = shippedHooksPath }
+        if !plan.shippedHooks.isEmpty { plan.shippedHookDirectory = shippedHooksPath }
+        if lock != nil, file.version < UpgradePlan.currentVersion {
+            try write(bytes, as: "plan.json.version-\(file.version)")
+            try save(plan)
+        }
         return plan
     }
 
@@ -148,7 +147,7 @@ package final class PlanDirectory {
         return name
     }
 
-    package func save(_ plan: UpgradePlan) throws { try write(Array(try JSON.line(plan).utf8), as: "plan.json") }
+    package func save(_ plan: UpgradePlan) throws { try write(PlanFile.bytes(of: plan), as: "plan.json") }
 
     /// A hook may read the nodes from plan.json. No command accepts this copy, in case `plan` is killed meanwhile.
     func withDraft(of plan: UpgradePlan, _ body: () -> Void) throws {

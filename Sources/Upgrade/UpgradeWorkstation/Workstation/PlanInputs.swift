@@ -25,8 +25,7 @@ extension UpgradePlan {
         let expected = Hooks.expected(by: self)
         let missing = expected.filter { !FilePaths.isExecutable("\(directory(of: $0) ?? hooks)/\($0.rawValue)") }
             .map(\.rawValue)
-        // Release 159edb5 did not record the names, but its `plan` required at least one.
-        guard !missing.isEmpty || expected.isEmpty && hookNames == nil else { return }
+        guard !missing.isEmpty || expected.isEmpty && missingSafeguards.contains(.hookNames) else { return }
         let names = missing.isEmpty ? "" : ": \(missing.joined(separator: ", "))"
         throw ConfigurationError(
             ConfigurationPlace(file: hooks),

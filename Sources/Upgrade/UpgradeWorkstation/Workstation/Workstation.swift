@@ -208,7 +208,7 @@ package final class Workstation: UpgradeSite {
     }
 
     package func systemRecords() throws -> (any SystemRecords)? {
-        guard let cman, cman.hasRecords == true, let cib = cman.cib else { return nil }
+        guard let cman, hookRunner.plan.hasRecords, let cib = cman.cib else { return nil }
         let plan = hookRunner.plan
         let services = try RecordedService.all(
             in: plan,

@@ -1,0 +1,41 @@
+/// What only the administrator can know. `plan` asks it once.
+package enum PlanQuestion: Sendable {
+    case oldPrograms, backup
+
+    /// How a script answers it.
+    package var remedy: String {
+        switch self {
+        case .oldPrograms: "pass --old-programs-may-open-data yes, or no"
+        case .backup: "pass --backup-exists, add a hook snapshot, or make room for the plan's directory"
+        }
+    }
+}
+
+/// A question that applies to this cluster, and has no answer yet.
+package struct OpenQuestion: Sendable {
+    package var question: PlanQuestion
+    /// Why it matters, and then the question.
+    package var text: String
+
+    package init(_ question: PlanQuestion, _ text: String) {
+        self.question = question
+        self.text = text
+    }
+}
+
+package struct PlanAnswers: Codable, Sendable, Equatable {
+    /// Nil if nobody has been asked, which permits nothing.
+    package var oldProgramsMayOpenData: Bool?
+    package var backupExists = false
+
+    package init() {}
+
+    /// Returns whether the upgrade can go on with that answer.
+    package mutating func give(_ answer: Bool, to question: PlanQuestion) -> Bool {
+        switch question {
+        case .oldPrograms: oldProgramsMayOpenData = answer
+        case .backup: backupExists = answer
+        }
+        return answer || question != .backup
+    }
+}

@@ -1,0 +1,27 @@
+import Reporting
+import UpgradeDriver
+
+/// The questions of `plan`. They come last, so that nobody answers them for a plan that fails.
+extension CmanPlanner {
+    func askQuestions() {
+        let questions = [questionAboutOldPrograms].compactMap(\.self)
+        guard !questions.isEmpty else { return }
+        let answers = request.dialogue?(questions) ?? questions.map { _ in nil }
+        for (open, answer) in zip(questions, answers) {
+            if let answer, planner.plan.answers.give(answer, to: open.question) { continue }
+            planner.fail("question", open.text, remedy: open.question.remedy)
+        }
+    }
+
+    private var questionAboutOldPrograms: OpenQuestion? {
+        let names = cman.handovers.flatMap(\.usersOfData).map(\.name)
+        guard plan.answers.oldProgramsMayOpenData == nil, !names.isEmpty else { return nil }
+        return OpenQuestion(
+            .oldPrograms,
+            "The new system's programs may change the data of \(Phrase.shortList(names)) in a way that the old ones "
+                + "misread or damage. With yes, a service that fails under Pacemaker returns to rgmanager at once, "
+                + "unless its data is known to be converted. With no, it stays down until you decide, and a rollback "
+                + "asks too. May the old programs open data that the new ones have used?"
+        )
+    }
+}
