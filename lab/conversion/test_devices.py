@@ -3,6 +3,7 @@
 It needs root, so `make test-conversion` runs it.
 """
 
+import runpy
 import subprocess
 import tempfile
 import uuid
@@ -86,6 +87,48 @@ class DeviceTests(WithPython3):
         status, output = self.probe(situation, setup)
         self.assertEqual(status, 0, output)
         self.assertEqual(len(set(output.splitlines())), 40, output)
+
+    def test_only_the_original_shows_the_file_of_a_proof(self) -> None:
+        """The other nodes' caches are filled beforehand. Each round puts the file elsewhere."""
+        situation = """sync; cp disk snapshot; loops=
+        for file in disk snapshot; do
+            loop=$(losetup --find --show $file); exec {held}< $loop; losetup --detach $loop
+            cat $loop > /dev/null; loops="$loops $loop"
+        done
+        cp -a /dev/zero $loops dev; mount --bind dev /dev
+        for round in 1 2 3; do
+            token=$(printf %032d $round); head -c 300k /dev/zero > m/$round; sync
+            "$python" "$0" write $token m
+            offset=$("$python" "$0" list $device identity token:$token mount:m | sed -n 's/^token [^ ]* //p')
+            for each in $loops; do "$python" "$0" list $each identity token:$token offset:$offset | grep -c ^token || :; done
+            "$python" "$0" remove m
+        done; ls -A m | grep -c proof; exit"""
+        for name, making in {
+            "ext4": '8M disk; mkfs.ext4 -q -U "$1"',
+            "ext4 with inline data": '64M disk; mkfs.ext4 -q -b 4096 -O inline_data -U "$1"',
+            "ext3": '8M disk; mkfs.ext3 -q -U "$1"',
+            "XFS": "320M disk; mkfs.xfs -q -m uuid=$1",
+        }.items():
+            setup = SETUP.replace('8M disk; mkfs.ext4 -q -U "$1"', making).replace("mount --bind dev /dev", "")
+            with self.subTest(name):
+                self.assertEqual(self.probe(situation, setup)[1].split(), ["1", "0"] * 3 + ["0"])
+
+    def test_the_file_of_a_proof_follows_no_link_and_needs_a_mount(self) -> None:
+        situation = """echo kept > victim; ln -s ../victim m/.ringbridge-proof
+        "$python" "$0" write 0123 m; cat victim; "$python" "$0" write 0123 other || ls -A other; exit"""
+        self.assertEqual(self.probe(situation)[1], "kept\nother is not mounted\n")
+
+    def test_a_sector_of_a_volume_is_found_on_its_disks(self) -> None:
+        tables = {
+            "0 100 linear 8:16 384|100 900 linear 8:32 2048": [("8:32", 2248)],
+            "0 4096 striped 2 128 8:16 384 8:32 2048": [("8:16", 384 + 128 + 44)],
+            "0 4096 mirror core 2 1024 sync 2 253:1 0 253:2 0 1 handle_errors": [("253:1", 300), ("253:2", 300)],
+            "0 200 linear 8:16 384": [],
+        }
+        probe = runpy.run_path(str(PROBE))
+        for table, places in tables.items():
+            with self.subTest(table):
+                self.assertEqual(probe["lower_places"]([row.split() for row in table.split("|")], 300), places)
 
     def test_copies_of_physical_volumes_are_seen(self) -> None:
         output = self.probe("", COPIES, "group:my-vg")[1]

@@ -1,11 +1,37 @@
 /// What a node's kernel is asked about its block devices.
 package struct DeviceQuery: Codable, Sendable, Equatable {
+    /// Asks which of the devices have the token of `StorageChange.writeProof`.
+    package struct Search: Codable, Sendable, Equatable {
+        package enum Place: Codable, Sendable, Equatable {
+            /// On the node that has written it.
+            case mounts([String])
+            /// In bytes, as that node has reported them.
+            case offsets([UInt64])
+        }
+
+        package var token: String
+        package var place: Place
+
+        package init(_ token: String, place: Place) {
+            self.token = token
+            self.place = place
+        }
+
+        fileprivate var subjects: [String] {
+            switch place {
+            case .mounts(let mounts): ["token:\(token)"] + mounts.map { "mount:\($0)" }
+            case .offsets(let offsets): ["token:\(token)"] + offsets.map { "offset:\($0)" }
+            }
+        }
+    }
+
     /// Each is a UUID, or else a device.
     package var fileSystems: [String] = []
     package var volumeGroups: [String] = []
     package var includesGFS2 = false
     package var includesMappings = false
     package var identifiesDisks = false
+    package var search: Search?
 
     package init() {}
 
@@ -14,7 +40,7 @@ package struct DeviceQuery: Codable, Sendable, Equatable {
     package var command: ShellCommand {
         var subjects = fileSystems + volumeGroups.map { "group:\($0)" }
         subjects += (includesGFS2 ? ["gfs2"] : []) + (includesMappings ? ["mappings"] : [])
-        subjects += identifiesDisks ? ["identity"] : []
+        subjects += (identifiesDisks ? ["identity"] : []) + (search?.subjects ?? [])
         return ShellCommand(python: EmbeddedFiles.devices_py, ["list"] + subjects, text: "the probe of the devices")
     }
 }
@@ -67,6 +93,10 @@ package struct DeviceReport: Codable, Sendable, Equatable {
     package var multipaths: Set<String> = []
     /// By path, a digest of the blocks that an unmount or a change of LVM's metadata writes, if they can be read.
     package var contents: [String: String] = [:]
+    /// By path, the offsets at which the query's search has found its token.
+    package var tokens: [String: [UInt64]] = [:]
+    /// By path, the resource of each device that DRBD's configuration has.
+    package var replicas: [String: String] = [:]
 
     package init() {}
 
@@ -81,6 +111,10 @@ package struct DeviceReport: Codable, Sendable, Equatable {
             case ("wwid", 3): wwids[row[1], default: []].insert(row[2])
             case ("multipath", 2): multipaths.insert(row[1])
             case ("content", 3): contents[row[1]] = row[2]
+            case ("replica", 3): replicas[row[1]] = row[2]
+            case ("token", 3):
+                guard let offset = UInt64(row[2]) else { return nil }
+                tokens[row[1], default: []].append(offset)
             case ("device", 4): fileSystems.append(Device(row[2], name: row[3], isBusy: row[1] != "free"))
             case ("table", 4): gfs2.append(Device(row[2], name: row[3], isBusy: row[1] != "free"))
             case ("volume", 6):

@@ -37,6 +37,9 @@ package enum StorageChange: Codable, Sendable {
     /// Unlike DRBD's init script, this promotes nothing.
     case connect(replicas: [String])
     case setPrimary(Bool, replicas: [String])
+    /// Puts a small file with the token on each of the mounted file systems, for a `DeviceQuery.Search`.
+    case writeProof(String, mounts: [String])
+    case removeProof(mounts: [String])
 
     var commands: [ShellCommand] {
         switch self {
@@ -74,7 +77,14 @@ package enum StorageChange: Codable, Sendable {
             return replicas.map { Self.call("connect_replica", $0, text: "drbdadm up \(Shell.word($0))") }
         case .setPrimary(let isPrimary, let replicas):
             return replicas.map { ShellCommand(Shell.line(["drbdadm", isPrimary ? "primary" : "secondary", $0])) }
+        case .writeProof(let token, let mounts): return [Self.proof("write", [token], in: mounts)]
+        case .removeProof(let mounts): return [Self.proof("remove", [], in: mounts)]
         }
+    }
+
+    private static func proof(_ verb: String, _ arguments: [String], in mounts: [String]) -> ShellCommand {
+        let files = Shell.line(mounts.map { "\($0)/.ringbridge-proof" })
+        return ShellCommand(python: EmbeddedFiles.devices_py, [verb] + arguments + mounts, text: "\(verb) \(files)")
     }
 
     private static func call(_ words: String..., text: String) -> ShellCommand {

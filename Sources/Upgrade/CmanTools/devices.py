@@ -2,9 +2,12 @@
 
     list SUBJECT...      `DeviceReport` reads the output
     find OLD NEW UUID    prints the device of the GFS2 with one of two lock tables, and its table; or `absent`
+    write TOKEN MOUNT... puts a small file that is full of the token on each file system
+    remove MOUNT...      removes that file
 
 A subject is `gfs2`, `mappings`, `group:NAME`, the UUID of a file system, or a device. An unknown UUID is `-`. The
-subject `identity` adds the WWIDs and the content of each device that is found.
+subject `identity` adds the WWIDs and the content of each device that is found. With `token:TOKEN`, each of these
+devices is searched at every `offset:BYTES`, and wherever the file on a `mount:DIRECTORY` should be.
 
 A mounted file system claims its device, so an exclusive open fails (open(2), O_EXCL). That holds whatever the path or
 the namespace of the mount, and also after a lazy unmount.
@@ -16,6 +19,7 @@ import glob
 import mmap
 import os
 import re
+import stat
 import struct
 import sys
 
@@ -57,6 +61,12 @@ WWID = re.compile(
 )
 SCSI_ID = ["scsi_id", "/lib/udev/scsi_id"]
 POWERPATH = "/dev/emcpower"
+PROOF = ".ringbridge-proof"
+# ext4 and GFS2 keep the content of a smaller file in its inode.
+PROOF_SIZE = 2 * BLOCK
+# linux/fs.h.
+FIBMAP = 1
+FIGETBSZ = 2
 
 
 def word(text):
@@ -400,11 +410,104 @@ def list_contents(paths, volumes):
         say("content", path, sha1("".join(blocks).encode("latin-1")).hexdigest())
 
 
+def proof_file(mount):
+    # type: (str) -> str
+    if not os.path.ismount(mount):
+        sys.exit("%s is not mounted" % mount)
+    return os.path.join(mount, PROOF)
+
+
+def remove_proof(mount):
+    # type: (str) -> None
+    if PROOF in os.listdir(mount):
+        os.unlink(proof_file(mount))
+
+
+def write_proof(token, mount):
+    # type: (str, str) -> None
+    """The service's users may own the directory, so an existing name is never opened."""
+    path = proof_file(mount)
+    remove_proof(mount)
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, stat.S_IRUSR)
+    os.write(descriptor, (token * (PROOF_SIZE // len(token))).encode("ascii"))
+    os.fsync(descriptor)
+    os.close(descriptor)
+
+
+def lower_places(table, sector):
+    # type: (list[list[str]], int) -> list[tuple[str, int]]
+    """The devices and sectors to which a table of the device mapper may lead. A wrong guess only finds no token."""
+    for row in table:
+        rest = sector - int(row[0])
+        if not 0 <= rest < int(row[1]):
+            continue
+        places = re.findall(r"(\d+:\d+)(?: (\d+)(?= |$))?", " ".join(row[3:]))
+        if row[2] == "striped":
+            chunk, within = divmod(rest, int(row[4]))
+            turn, stripe = divmod(chunk, int(row[3]))
+            places, rest = [places[stripe]], turn * int(row[4]) + within
+        return [(device, int(start or 0) + rest) for device, start in places]
+    return []
+
+
+def locate_proof(mount):
+    # type: (str) -> list[int]
+    """The file's offset on its own device, and on each one below that."""
+    descriptor = os.open(proof_file(mount), os.O_RDONLY | os.O_NONBLOCK | os.O_NOFOLLOW)
+    try:
+        block, size = [
+            struct.unpack("I", fcntl.ioctl(descriptor, each, struct.pack("I", 0)))[0] for each in (FIBMAP, FIGETBSZ)
+        ]
+        places = [(os.fstat(descriptor).st_dev, block * size // SECTOR)]
+    finally:
+        os.close(descriptor)
+    mapped = dict([(number(path), os.path.basename(path)) for path in glob.glob("/dev/mapper/*")])
+    for device, sector in places:
+        if device in mapped:
+            rows = [line.split() for line in run(["dmsetup", "table", mapped[device]])[1].split("\n")]
+            for lower, start in lower_places([row for row in rows if len(row) > 3 and row[0].isdigit()], sector):
+                major, minor = lower.split(":")
+                places.append((os.makedev(int(major), int(minor)), start))
+    return [sector * SECTOR for _, sector in places]
+
+
+def list_tokens(subjects, paths):
+    # type: (list[str], list[str]) -> None
+    offsets = [int(each) for each in values("offset", subjects)]
+    for mount in values("mount", subjects):
+        try:
+            offsets += locate_proof(mount)
+        except EnvironmentError:
+            # Without a line for the writer itself, the driver concludes nothing about that disk.
+            continue
+    for token in values("token", subjects):
+        for path in paths:
+            for offset in offsets:
+                try:
+                    if read_directly(path, offset)[offset % BLOCK :].startswith(token):
+                        say("token", path, "%d" % offset)
+                except (EnvironmentError, OverflowError):
+                    continue
+
+
+def list_replicas():
+    # type: () -> None
+    for resource in run(["drbdadm", "sh-resources"])[1].split():
+        for path in run(["drbdadm", "sh-dev", resource])[1].split():
+            if path.startswith("/dev/"):
+                say("replica", path, resource)
+
+
+def values(name, subjects):
+    # type: (str, list[str]) -> list[str]
+    return [each[len(name) + 1 :] for each in subjects if each.startswith(name + ":")]
+
+
 def list_all(subjects):
     # type: (list[str]) -> None
     readable, shared = scan()
-    uuids = [each for each in subjects if not re.match("(gfs2|mappings|identity)$|group:|/", each)]
-    groups = [each[len("group:") :] for each in subjects if each.startswith("group:")]
+    uuids = [each for each in subjects if not re.match("(gfs2|mappings|identity)$|(group|token|mount|offset):|/", each)]
+    groups = values("group", subjects)
     volumes = groups and list_groups(groups, readable) or []
     found = uuids and readable and list_file_systems(uuids, readable) or []
     for path in subjects:
@@ -422,6 +525,9 @@ def list_all(subjects):
     if "identity" in subjects:
         list_identifiers(found + volumes)
         list_contents([path for _, path in found + volumes], [path for _, path in volumes])
+        list_tokens(subjects, [path for _, path in found + volumes])
+        if os.path.exists("/etc/drbd.conf"):
+            list_replicas()
     if "mappings" in subjects:
         for name, mode in re.findall(r"(?m)^Name: +(.*)\nState: +(.*)", dmsetup("info")):
             if "READ-ONLY" not in mode:
@@ -453,5 +559,11 @@ def find(old, new, wanted):
 if __name__ == "__main__":
     if sys.argv[1] == "list":
         list_all(sys.argv[2:])
+    elif sys.argv[1] == "write":
+        for directory in sys.argv[3:]:
+            write_proof(sys.argv[2], directory)
+    elif sys.argv[1] == "remove":
+        for directory in sys.argv[2:]:
+            remove_proof(directory)
     else:
         find(*sys.argv[2:])

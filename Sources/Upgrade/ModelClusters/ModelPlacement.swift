@@ -15,6 +15,7 @@ struct ModelPlacement {
     var dependents: [String: String] = [:]
     var rivals: [String: String] = [:]
     private(set) var preferences: [ResourceInstance: CIBChange] = [:]
+    private(set) var bans: [ResourceInstance: String] = [:]
     private(set) var hanging: Set<ResourceInstance> = []
     private var failed: [ResourceInstance: Fault] = [:]
     /// Stickiness keeps a group where a constraint has put it.
@@ -34,6 +35,7 @@ struct ModelPlacement {
 
     mutating func set(_ change: CIBChange) {
         guard let (group, node, _) = change.setting.placement else { return }
+        if case .unprovedDisk = change.setting { return bans[ResourceInstance(group, on: node)] = change.value }
         preferences[ResourceInstance(group, on: node)] = change.value == nil ? nil : change
     }
 
@@ -43,12 +45,15 @@ struct ModelPlacement {
 
     mutating func forgetFailures(of group: String) { failed = failed.filter { $0.key.resource != group } }
 
+    mutating func forgetPlace(of group: String) { drawn[group] = nil }
+
     /// Starts `group` on one of `nodes`, and returns that; nil if it stays down.
     mutating func place(_ group: String, among nodes: [String]) -> String? {
         let isStuck = failed.contains { $0.key.resource == group && $0.value != .failedStart }
         guard !isStuck, !hanging.contains(where: { $0.resource == group }) else { return nil }
-        let usable = nodes.map { ResourceInstance(group, on: $0) }.filter { failed[$0] == nil }
-        let preferred = usable.filter { preferences[$0] != nil }
+        let usable = nodes.map { ResourceInstance(group, on: $0) }.filter { failed[$0] == nil && bans[$0] == nil }
+        let strongest = usable.filter { preferences[$0]?.value == "INFINITY" }
+        let preferred = strongest.isEmpty ? usable.filter { preferences[$0] != nil } : strongest
         let best = preferred.isEmpty ? usable : preferred
         guard let chosen = best.first(where: { $0.node == drawn[group] }) ?? best.first else { return nil }
         if !preferred.isEmpty { drawn[group] = chosen.node }

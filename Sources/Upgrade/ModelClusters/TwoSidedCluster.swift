@@ -212,6 +212,7 @@ final class TwoSidedCluster: UpgradeSite {
     func slowestQuery(since time: Double) -> NodeActivity? { slowest }
     func clock(_ time: Double) -> String { "\(time)" }
     func sleep(_ seconds: Double) { now += seconds }
+    func newToken() -> String { "\(now) \(journal.count)" }
     func state(ofRun run: String) -> HookRunState { .notStarted }
     func consult(_ hook: Hook, about: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult] {
         about.map { _ in failingHooks.contains(hook) ? .failed("\(hook.rawValue) has failed") : .succeeded(HookOutput())
@@ -337,6 +338,7 @@ final class TwoSidedCluster: UpgradeSite {
                 return
             }
             if change.value == "Started" { started.insert(group) } else { started.remove(group) }
+            if !started.contains(group) { placement.forgetPlace(of: group) }
             schedule()
             starting.formUnion(started.intersection(hangs))
         case .cman(.endStarts(let group)): starting.remove(group)

@@ -106,7 +106,6 @@ import UpgradeModel
             #expect(!cluster.active(onNew: true).contains("db"))
         }
         _ = cluster.make(.cman(.forgetFailures(group: "db")), on: ["n1"])
-        #expect(cluster["n1"].active == all)
         #expect(try tasks(cluster).contains("has not passed") && isRestored(cluster))
     }
 

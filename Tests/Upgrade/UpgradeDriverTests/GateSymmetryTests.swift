@@ -57,6 +57,7 @@ import Testing
         .oldNodesPresent: ([.fromCman], "a rollback refuses a fenced old node before its first gate"),
         .oneOwner: (cman, "one Pacemaker keeps the storage on one node"),
         .devicesKnown: (cman, "Pacemaker's peers keep their disks, and fail over with them at any time"),
+        .sameDisk: (cman, "only a move from cman installs systems that may have been given other disks"),
     ]
 
     /// With every hook, ports, records, tags, GFS2 and DRBD.

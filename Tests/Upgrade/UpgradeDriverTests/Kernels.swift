@@ -25,6 +25,13 @@ final class Kernels {
     /// Changes what a node sees of the disks.
     var edit: (String, inout DeviceReport) -> Void = { _, _ in }
     var servers: [Bool: String] = [:]
+    /// Whether the file of a proof can be written, and the paths on which it then shows.
+    var isWritable = true
+    var reachedByProof = ["/dev/sdb", "/dev/sdc"]
+    /// The paths on which a node has a copy, which misses every later write.
+    var copies: [String: String] = [:]
+    /// The content of that file, while it exists.
+    private(set) var proof: String?
 
     init(isMeasured: Bool = true, size: Int = 2) {
         cluster = TwoSidedCluster(.cutover, size: size)
@@ -41,6 +48,7 @@ final class Kernels {
         cluster.interceptor = { [unowned self] node, request in
             switch request {
             case .query(.readDevices(let query)): reply(to: query, on: node)
+            case .change(.shell(.storage(let change))) where cluster.life > 0: make(change, on: node)
             case .query(.readMySQLServers): .text("mysqld  Ver \(servers[node.isNew] ?? "") for Linux\nend")
             default: nil
             }
@@ -54,6 +62,18 @@ final class Kernels {
     func repair() {
         cluster.onEntry = { _ in }
         remnants = [:]
+    }
+
+    private func make(_ change: StorageChange, on node: TwoSidedCluster.Node) -> AgentReply? {
+        let isMounted = node.active.contains("db")
+        switch change {
+        case .writeProof(let token, _):
+            guard isMounted, isWritable else { return .failure(Obstacle(.stepFailed, "No space left on device")) }
+            proof = token
+        case .removeProof: if isMounted { proof = nil }
+        default: break
+        }
+        return nil
     }
 
     private func reply(to query: DeviceQuery, on node: TwoSidedCluster.Node) -> AgentReply {
@@ -70,6 +90,9 @@ final class Kernels {
         }
         report.contents = ["/dev/sdb": "unchanging", "/dev/sdc": "unchanging"]
         if hasWWIDs { report.wwids = ["/dev/sdb": ["6001"], "/dev/sdc": ["6002"]] }
+        if let proof, query.search?.token == proof {
+            for path in reachedByProof where copies[node.name] != path { report.tokens[path] = [4096] }
+        }
         edit(node.name, &report)
         return .devices(report)
     }

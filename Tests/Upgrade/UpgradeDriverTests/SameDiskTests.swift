@@ -4,7 +4,8 @@ import Testing
 @testable import ModelClusters
 @testable import UpgradeDriver
 
-/// No node gets a service while it sees only a copy of its disk. `Disks` have no WWIDs.
+/// No node gets a service while it sees only a copy of its disk. `Disks` have no WWIDs, and no room for the file of a
+/// proof, so only the comparison after a stop protects them.
 @Suite struct SameDiskTests {
     enum Device: String, CaseIterable {
         case fileSystem = "/dev/sdb"
@@ -26,6 +27,11 @@ import Testing
         init(size: Int = 2) {
             kernels = Kernels(size: size)
             kernels.hasWWIDs = false
+            kernels.isWritable = false
+            // A restored node could not rejoin without that file.
+            kernels.cluster.onChange = { [unowned self] in
+                kernels.isWritable = cluster.journal.contains { $0.step == .restoreSystem }
+            }
             kernels.edit = { [unowned self] node, report in
                 update()
                 report.contents = [:]
@@ -121,7 +127,8 @@ import Testing
         disks.cluster.events = []
         let outcome = try excuse == .rollback ? disks.cluster.driver().rollBack(nil) : disks.cluster.driver().apply()
         #expect(outcome.exitStatus == 0, "\(outcome.text)")
-        #expect(disks.notices.contains("not compared: the file system of /m, because the stop has not changed it"))
+        let verdict = excuse == .readOnly ? "not compared:" : "an earlier proof or the WWID shows"
+        #expect(disks.notices.contains("\(verdict) the file system of /m"))
         #expect(!disks.notices.contains("sees the last change"))
     }
 
@@ -141,19 +148,6 @@ import Testing
         #expect(cluster["n1"].active.contains("db"))
     }
 
-    @Test(arguments: [false, true]) func aLaterNodeJoinsWithAWWIDOrAWaiver(hasWWIDs: Bool) throws {
-        let disks = Disks()
-        let cluster = disks.cluster
-        try advance(cluster, untilHandedOver: true)
-        disks.kernels.hasWWIDs = hasWWIDs
-        if !hasWWIDs { disks.giveCopy(of: .fileSystem, to: "n2", isCold: false) }
-        let waivers = try cluster.driver(passing: true).apply().seen.compactMap(\.waiver)
-        #expect(waivers.map(\.text) == (hasWWIDs ? [] : ["devices-known:same-disks@n2"]))
-        #expect(cluster["n2"].units.isEmpty != hasWWIDs)
-        _ = try cluster.driver(passing: true) { $0.accepted = Waivers(waivers) }.apply()
-        #expect(!cluster["n2"].units.isEmpty)
-    }
-
     @Test(arguments: ["n1", "n2"], [false, true])
     func onlyARollbackGoesOnWithoutTheGiversDisk(node: String, isRollback: Bool) throws {
         let disks = Disks()
@@ -165,7 +159,7 @@ import Testing
         let outcome = try isRollback ? cluster.driver().rollBack(nil) : cluster.driver().apply()
         let goesOn = isRollback && node == "n1"
         #expect((outcome.exitStatus == 0) == goesOn, "\(outcome.text)")
-        #expect(disks.notices.contains("not compared: the file system of /m") == goesOn)
+        #expect(disks.notices.contains("an earlier proof or the WWID shows the file system of /m") == goesOn)
     }
 
     /// The direct read of the node that has a file system mounted writes its dirty blocks.

@@ -114,6 +114,9 @@ extension CmanMethod: MethodAdvice {
             outcome.notes.append("The votes stay shifted until the next command: \(shift.summary).")
         }
         if outcome.outcome == .upgraded { outcome.notes += failoverResults + unprovenPlacements }
+        if [.upgraded, .held].contains(outcome.outcome), let sides = driver.lastSnapshot?.cman {
+            outcome.notes += state.problemsOfBans(owners: sides.owners).map { "\($0.sentence)." }
+        }
     }
 
     var requestToFinish: String? {
@@ -125,7 +128,7 @@ extension CmanMethod: MethodAdvice {
 
     var remainingTasks: [String] {
         cman.services.flatMap(\.databaseTasks) + unprovenPlacements.map { "\($0) Test a move there." }
-            + tasksAfterBridge + tasksAfterRecords
+            + state.tasksAfterWaivedDisks + tasksAfterBridge + tasksAfterRecords
     }
 
     private var tasksAfterRecords: [String] {

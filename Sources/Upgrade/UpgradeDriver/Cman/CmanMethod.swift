@@ -31,6 +31,7 @@ final class CmanMethod: MethodProcedure {
     func recover() throws {
         try confirmRepairs()
         try updateFencedNodes()
+        try resumeProofs()
         try endFailoverTest()
         do { try republish() } catch let failure as DriverOutcome {
             throw try restartServices(after: failure) ?? failure
@@ -133,11 +134,13 @@ final class CmanMethod: MethodProcedure {
             guard let index = step.stage else { return }
             let snapshot = ClusterSnapshot(plan: plan, progress: progress, survey: observed().survey)
             try driver.remember(DeviceChecks(snapshot: sides(of: snapshot), site: site).marks(of: index, on: side))
-        case .reportDisks:
-            for text in driver.diskVerdicts.confirmed + driver.diskVerdicts.notCompared {
-                site.report(DriverEvent(event: .notice, time: site.now, node: nil, text: text))
-            }
-            (driver.diskVerdicts.confirmed, driver.diskVerdicts.notCompared) = ([], [])
+        case .markDisksOfMove(let move):
+            var entry = JournalEntry(time: site.now, step: .remember, state: .done)
+            entry.disks = DeviceChecks(snapshot: sides(of: observed()), site: site).marks(of: move)
+            try driver.remember(entry)
+        case .reportDisks: try reportDisks(on: observed)
+        case .proveDisks(let test): try proveDisks(test, on: observed())
+        case .noteRestingDisks: if let node = step.node { try noteRestingDisks(of: node) }
         default: preconditionFailure("\(plan.method) has no action \(action)")
         }
     }
@@ -171,7 +174,7 @@ final class CmanMethod: MethodProcedure {
     /// The last gate of the last node has seen every service, but each only on one node.
     func verify() throws { if options.testsFailover { try testFailover() } }
 
-    var finishingSteps: [UpgradeStep] { [.retire, .write, .restore] }
+    var finishingSteps: [UpgradeStep] { [.confirmDisks, .retire, .write, .restore] }
 
     var mayFinish: Bool { nextPhase == nil }
 

@@ -32,9 +32,10 @@ extension CmanMethod: MethodObservation {
             problems.append(Obstacle(Problem(.noMargin, text)))
         }
         if !isRunning, let move = state.journal.failover.openMove {
-            let text = "the failover test of \(move.service) has left constraints: `apply` or `finish` removes them"
+            let text = "the failover test of \(move.service) was interrupted: `apply` or `finish` returns the service"
             problems.append(Obstacle(.ban, text))
         }
+        problems += state.problemsOfBans(owners: sides(of: snapshot).owners)
         return problems + state.journal.fencedNodes.sorted().map { Obstacle(.cman, node: $0, "is fenced: keep it off") }
     }
 
@@ -133,10 +134,5 @@ extension Driver {
     package func deviceObstacles() -> [Obstacle] {
         let gate = GateDefinition(.leave, [.devicesKnown])
         return GateEvaluation(gate, on: surveyCluster(), site: site, options: options).obstacles(to: gate.checks)
-    }
-
-    /// For `plan`: the disks of which only the content can be compared, in sentences.
-    package func unnamedDisks() -> [String] {
-        surveyCluster().cman.map { DeviceChecks(snapshot: $0, site: site).unnamedDisks } ?? []
     }
 }

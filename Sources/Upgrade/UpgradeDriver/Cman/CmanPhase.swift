@@ -81,7 +81,10 @@ extension CmanState {
             return (progress.hasStarted(.publish) ? [publishing(restore)] + restoringQuorumDisk : []) + [release]
         }
         let gate = GateDefinition(.next, [.bothSidesHealthy] + baseline + [.newSideFences])
-        var steps: [Step] = []
+        var steps = provingDisks(as: .confirmDisks, until: .restore)
+        for index in steps.indices {
+            steps[index].actions.append(.wait(GateDefinition(.finish, [.disksProvedToFinish])))
+        }
         if !bridgeHosts.isEmpty {
             // The standby goes first, or it would take over.
             let actions = bridgeHosts.reversed().flatMap(\.removal)

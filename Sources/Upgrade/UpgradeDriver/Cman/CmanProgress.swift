@@ -30,6 +30,7 @@ struct CmanProgress: Sendable {
 
     private(set) var handover: Handover?
     private(set) var failover = FailoverProgress()
+    private(set) var disks = DiskLedger()
     /// The handovers whose services may be missing from cluster.conf, and those that Pacemaker may have started.
     private(set) var removed: Set<Int> = []
     private(set) var released: Set<Int> = []
@@ -82,6 +83,7 @@ struct CmanProgress: Sendable {
 
     mutating func add(_ entry: JournalEntry) {
         failover.add(entry)
+        disks.add(entry)
         if entry.step == .shiftVotes {
             pendingVotes = entry.state == .done ? nil : entry.votes
             if entry.state == .done { votes = entry.votes }

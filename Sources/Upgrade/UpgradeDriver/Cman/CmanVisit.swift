@@ -53,7 +53,7 @@ struct CmanVisit {
         let stop =
             state.leavingStorage(node) + announcement
             + shell(.stop(own.scripts, state.cman.generation, lowersQuorum: isCutover))
-            + shell(.write(disarmed, path: NodePaths.clusterConf))
+            + shell(.write(disarmed, path: NodePaths.clusterConf)) + state.notingRestingDisks(of: node)
         let health: [Check] = [.shellAnswers, .cmanHealthy, .newSideHealthy] + state.baseline
         // Once its services move, DRBD may stop with them, and the hook may be unable to succeed.
         let started = [UpgradeStep.relocate, .stop].filter { state.progress.visit?.hasStarted($0) == true }
@@ -65,8 +65,9 @@ struct CmanVisit {
         let spared = gate(.stop, health + [.servicesRelocated, .marginOfBothSides] + rest)
         var steps = [Step(.stop, gates: [spared], actions: isFenced ? [] : stop)]
         if !relocations.isEmpty, !isFenced {
-            let gates = [gate(.leave, [.shellAnswers, .cmanHealthy] + data)]
-            steps.insert(Step(.relocate, gates: gates, actions: relocations, completedBy: [.done(.stop)]), at: 0)
+            let gates = [gate(.leave, [.shellAnswers, .cmanHealthy] + data + peersHaveDisks(on: .old))]
+            let relocation = Step(.relocate, gates: gates, actions: relocations, completedBy: [.done(.stop)])
+            steps = state.provingDisks(until: .stop) + [relocation] + steps
         }
         guard isCutover, node != state.plan.nodes.last else { return steps }
         // An old node that boots would fence a node that cluster.conf lists.
@@ -104,7 +105,8 @@ struct CmanVisit {
         var starts: [Check] = state.journal.released.isEmpty ? [] : [.testStartBeforeJoin]
         if state.journal.released.contains(where: state.hasStorage) { starts.insert(.disksReadyToJoin, at: 0) }
         let harmless = gate(.corosync, [.systemOfItsSide, .newSideHealthy] + starts + [.fitToJoin] + fencing)
-        var steps = [Step(.startCorosync, gates: [harmless], actions: start)]
+        var steps =
+            state.provingDisks(as: .proveNode, for: node) + [Step(.startCorosync, gates: [harmless], actions: start)]
         if let host = state.bridgeHost(of: node) { steps.append(Step(.startBridge, actions: starting(host))) }
         let joined = [gate(.pacemaker, [.joinedNewRing])]
         if position > 0 {
@@ -132,14 +134,17 @@ struct CmanVisit {
     private var leavingRing: [Step] {
         guard state.journal.stagedNodes.contains(node.name) else { return [] }
         let data = state.progress.visit?.hasStarted(.stop) == true ? [] : visit.moveGates.keepsData(without: node)
-        let spared = [gate(.stop, [.newSideHealthy, .marginOfBothSides, .bridgeSpared] + data)]
-        var steps: [Step] = []
+        let hasServices = !state.journal.released.isEmpty && state.progress.visit?.hasStarted(.stop) != true
+        let disks = hasServices ? peersHaveDisks(on: .new) : []
+        let spared = [gate(.stop, [.newSideHealthy, .marginOfBothSides, .bridgeSpared] + data + disks)]
+        var steps = hasServices ? state.provingDisks(of: state.journal.released.sorted(), until: .stop) : []
         if let host = state.bridgeHost(of: node) {
             let handover = position == 0 ? [] : send(.cman(.handBridgeOver)).when(.hasActiveBridge(node.name))
             let removal = host.name == node.name ? host.removal.when(.agentAnswers(node.name)) : host.removal
             steps.append(Step(.stopBridge, gates: spared, actions: handover + removal))
         }
-        steps.append(Step(.stop, gates: spared, actions: send(.stop).when(.agentAnswers(node.name))))
+        let stop = (send(.stop) + state.notingRestingDisks(of: node)).when(.agentAnswers(node.name))
+        steps.append(Step(.stop, gates: spared, actions: stop))
         guard position > 0 else { return steps }
         let exclusion = onPeer(.exclude(node: node.name, own.exclusion))
         let actions = exclusion + reconfiguringRing(state.cman.rings[position - 1])
@@ -167,7 +172,9 @@ struct CmanVisit {
         steps.append(visit.repeated(Step(.startCman, actions: storage.before + start + storage.after)))
         if isCutover { steps.append(publishing(Step(.publish), returning: [node])) }
         if own.scripts.contains(.rgmanager) {
-            steps.append(visit.repeated(Step(.startRgmanager, actions: shell(.start([.rgmanager])))))
+            let proof = isChanged ? state.provingDisks(as: .proveNode, for: node).map(visit.repeated) : []
+            let gates = proof.isEmpty ? [] : [gate(.cman, [.disksProvedForRgmanager])]
+            steps += proof + [visit.repeated(Step(.startRgmanager, gates: gates, actions: shell(.start([.rgmanager]))))]
         }
         return steps + [Step(.enable, actions: shell(.enableAtBoot(own.enabledAtBoot)))]
     }
@@ -207,6 +214,10 @@ struct CmanVisit {
 
     /// The first node has no CIB before it has joined, and no service before a handover.
     private var fencing: [Check] { position > 0 ? [.newSideFences] : [] }
+
+    private func peersHaveDisks(on side: ClusterSide) -> [Check] {
+        state.handoversWithStorage.isEmpty ? [] : [.noCopiesOnPeers(of: side)]
+    }
 
     private func gate(_ name: Gate, _ checks: [Check]) -> GateDefinition {
         GateDefinition(name, checks, subject: .node(node, visit.purpose))

@@ -126,6 +126,7 @@ struct DeviceChecks {
                     let stopped = state.services(of: [index]).filter { owners[$0.name] == nil }
                     contents += comparison.unproven(forStopped: stopped)
                 }
+                contents += lagOfUnmanagedReplicas(disks, on: first, isReturning: owner(of: index) == .new)
                 let unread = owner(of: index) == .old ? disks.unreadable(on: givers) : []
                 return Array([disks.copies, disks.otherDisks, contents, unread, disks.gaps(on: first), tools].joined())
             }
@@ -243,34 +244,85 @@ struct DeviceChecks {
         let reports = ask(state.diskQuery(for: [index]), on: (state.oldNodes + state.newNodes).map(\.name))
         let silence = reports.obstacles { _ in [] }
         guard silence.isEmpty else { return silence }
+        let marks = state.journal.handover?.marks ?? [:]
         let comparison = comparison(of: index, in: reports, from: side)
+        return judge(comparison, since: marks, mayLoseDisks: side == .new, needsProof: needsProof, into: verdicts)
+    }
+
+    /// Once the services have stopped. `mayLoseDisks` is for a rollback, whose reason may be the giver's disk.
+    func judge(
+        _ comparison: DiskComparison,
+        since marks: [String: DiskMark],
+        mayLoseDisks: Bool,
+        needsProof: Bool,
+        into verdicts: DiskVerdicts
+    ) -> [Obstacle] {
         // A twin that has appeared since the last gate would keep its node out of the comparison.
         let twins = comparison.disks.copies.filter { comparison.receivers.contains($0.node ?? "") }
-        let marks = state.journal.handover?.marks ?? [:]
-        let differences = comparison.compare(since: marks, mayLoseDisks: side == .new, into: verdicts)
+        let differences = comparison.compare(since: marks, mayLoseDisks: mayLoseDisks, into: verdicts)
         return twins + differences + (needsProof ? comparison.unproven(by: verdicts) : [])
+            + lagOfUnmanagedReplicas(comparison.disks, on: comparison.receivers, isReturning: mayLoseDisks)
     }
 
     /// Pacemaker can move its services to `node` as soon as that has joined.
     func otherContents(on node: UpgradePlan.Node) -> [Obstacle] {
-        let givers = state.newNodes.map(\.name).filter { $0 != node.name && snapshot.survey.failures[$0] == nil }
         let handovers = state.journal.released.sorted()
-        let reports = ask(state.diskQuery(for: handovers), on: givers + [node.name])
-        return handovers.flatMap { index in
-            let disks = DiskChecks(state: state, index: index, reports: reports.byNode)
-            let comparison = DiskComparison(disks: disks, givers: givers, receivers: [node.name])
-            let differences = comparison.differences(with: snapshot.owners) {
-                ask(state.diskQuery(for: handovers), on: reports.map(\.node)).byNode
+        let users = state.resources(of: handovers).map(\.name)
+        let copies = state.doubts(about: users, on: [node.name]).filter { $0.verdict == .copy }
+        guard copies.isEmpty else { return copies.compactMap(\.obstacle) }
+        return copiesWithoutWriting(of: handovers, on: [node.name]) { disks in
+            let unjudged = disks.writableViews.filter { subject, byNode in
+                byNode[node.name].map { !disks.users(of: $0, on: node.name).isEmpty } == true
+                    && state.journal.disks[subject, on: node.name] == nil
             }
-            return differences.isEmpty ? comparison.unproven(on: node.name) : differences
+            return unjudged.map {
+                Obstacle(.resource, node: node.name, "did not show \($0.subject) to its proof: repeat the command")
+                    .final
+            } + lagOfUnmanagedReplicas(disks, on: [node.name], isReturning: false)
         }
     }
 
-    /// For `plan`.
-    var unnamedDisks: [String] {
-        let handovers = state.handoversWithStorage
-        let reports = ask(state.diskQuery(for: handovers), on: (state.oldNodes + state.newNodes).map(\.name))
-        return handovers.flatMap { DiskChecks(state: state, index: $0, reports: reports.byNode).unnamedDisks }
+    /// For the hold and the dry run, which change nothing: the latest proofs, and the copies that are older than a mount.
+    var copiesOnUpgradedNodes: [Obstacle] {
+        let nodes = state.newNodes.map(\.name).filter { snapshot.survey.failures[$0] == nil }
+        let users = state.resources(of: state.handoversWithStorage).map(\.name)
+        let known = state.doubts(about: users, on: nodes).filter { proof in
+            proof.verdict != .unproved || state.doubtsOfRing.contains(proof)
+        }
+        let others = nodes.filter { node in !known.contains { $0.node == node } }
+        return known.compactMap(\.obstacle) + copiesWithoutWriting(of: state.handoversWithStorage, on: others)
+    }
+
+    private func copiesWithoutWriting(
+        of handovers: [Int],
+        on receivers: [String],
+        further: (DiskChecks) -> [Obstacle] = { _ in [] }
+    ) -> [Obstacle] {
+        let present = (state.oldNodes + state.newNodes).map(\.name).filter { snapshot.survey.failures[$0] == nil }
+        let nodes = Set(present + receivers).sorted()
+        let reports = ask(state.diskQuery(for: handovers), on: nodes)
+        let silence = reports.filter { receivers.contains($0.node) }.obstacles { _ in [] }
+        return silence
+            + handovers.flatMap { index -> [Obstacle] in
+                let disks = DiskChecks(state: state, index: index, reports: reports.byNode)
+                let givers = state.nodes(of: owner(of: index) ?? .old).map(\.name).filter(present.contains)
+                let comparison = DiskComparison(disks: disks, givers: givers, receivers: receivers)
+                return comparison.differences(with: snapshot.owners) {
+                    ask(state.diskQuery(for: handovers), on: nodes).byNode
+                } + further(disks)
+            }
+    }
+
+    /// No other check knows a resource of DRBD that no `<drbd>` names.
+    private func lagOfUnmanagedReplicas(_ disks: DiskChecks, on receivers: [String], isReturning: Bool) -> [Obstacle] {
+        let (replicas, unknown) = disks.unmanagedReplicas(for: receivers)
+        let checks = StorageChecks(snapshot: snapshot, site: site)
+        let nodes = state.plan.nodes.filter { receivers.contains($0.name) }
+        let lag = isReturning ? checks.staleCopies(of: replicas, on: nodes) : checks.lag(of: replicas, on: nodes)
+        let unasked = unknown.map {
+            Obstacle(.resource, "drbdadm knows no resource with \($0), so its copies may differ: configure it")
+        }
+        return (lag + unasked).map { $0.lasting(HandoverChecks.lag).found(by: .replication) }
     }
 
     private func comparison(of index: Int, in reports: Reports, from side: ClusterSide) -> DiskComparison {
@@ -301,7 +353,7 @@ struct DeviceChecks {
 }
 
 extension [NodeAnswer<DeviceReport>] {
-    fileprivate var byNode: [String: DeviceReport] {
+    var byNode: [String: DeviceReport] {
         reduce(into: [:]) { $0[$1.node] = try? $1.result.get() }
     }
 }

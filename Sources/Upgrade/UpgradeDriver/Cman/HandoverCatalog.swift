@@ -145,7 +145,7 @@ extension Check {
         risk: "Can destroy data: no kernel confirms which disk has the file system, and that only one node has it "
             + "mounted.",
         phase: .probe,
-        parts: [.oneOwner, .oneDisk, .sameDisk, .lockTables]
+        parts: [.oneOwner, .oneDisk, .sameDisk, .lockTables, .replication]
     ) { try $0.devices.blindSpots(of: $0.handovers) }
 
     static let oneDisk = Check(

@@ -15,7 +15,8 @@ struct HandoverProcedure {
         // The publication will need it too, when the services are already down.
         let fencing: [Check] = state.restartsCCSD ? [.fencingIdle] : []
         let disabling = services.reversed().flatMap { disable($0).when(.isEnabled($0.name)) }
-        var steps = [
+        var steps = state.provingDisks(of: [index])
+        steps += [
             step(
                 .validate,
                 gates: [gate(.handover, gates(to: .new).receiverIsReady(for: index))],
@@ -35,7 +36,7 @@ struct HandoverProcedure {
             released += [.storageReleased] + (storage.dualPrimaries.isEmpty ? [] : [.demotedOnOldSide])
         }
         released += devicesReleased(by: .old, .everything)
-        if hasStorage, !hasStarted(.startService) { released.append(.sameDisks(givenUpBy: .old, needsProof: true)) }
+        if !hasStarted(.startService) { released += sameDisks(givenUpBy: .old, needsProof: true) }
         let start = step(
             .startService,
             gates: [gate(.release, released)],
@@ -56,7 +57,7 @@ struct HandoverProcedure {
         return steps.filter { step in
             switch step.id {
             // Until the services stop, a resumed run validates again.
-            case .validate: !hasStarted(.disableService)
+            case .proveDisks, .validate: !hasStarted(.disableService)
             case .validateAgain: hasStarted(.disableService) && !hasStarted(.startService)
             case .disableService: !isDone(.removeService)
             case .connectReplicas, .clearVolumes: !isDone(.startService)
@@ -87,7 +88,8 @@ struct HandoverProcedure {
         let measures = isServing && services.contains { !state.unidentifiedMounts(of: $0).isEmpty }
         // Otherwise the old side still has its storage, and its start of DRBD may be what has failed.
         let hasGivenStorageUp = isReleased || hasStarted(.releaseStorage)
-        var steps = hasGivenStorageUp ? connecting : []
+        var steps =
+            (isServing && isReleased ? state.provingDisks(of: [index]) : []) + (hasGivenStorageUp ? connecting : [])
         let measurements = (measures ? [.measureStorage] : []) + (isServing && isReleased ? marking(on: .new) : [])
         steps.append(step(.handBack, gates: [gate(.handover, ready)], actions: measurements))
         if isReleased {
@@ -108,7 +110,7 @@ struct HandoverProcedure {
             if storage.hasLocks, hasGivenStorageUp { steps += restoringStorage(once: checks) }
             let unused = devicesReleased(by: .new, .everything)
             // The clustered storage has been compared before the old side could mount it.
-            let same = isPending && !storage.hasLocks ? sameDisks(givenUpBy: .new) : []
+            let same = isPending && !storage.hasLocks ? sameDisks(givenUpBy: .new, needsProof: true) : []
             var restoration = state.publishing(step(.restoreService, gates: [gate(.release, checks + unused + same)]))
             restoration.actions = (same.isEmpty ? [] : reporting) + restoration.actions
             steps.append(restoration)
@@ -119,6 +121,7 @@ struct HandoverProcedure {
         steps.append(step(.verifyService, actions: [.wait(trial(on: .old))] + cleanup))
         return steps.filter { step in
             switch step.id {
+            case .proveDisks: true
             case .handBack: !hasStarted(.restoreService) && !hasStarted(.enableService) || !isDone(.handBack)
             case .connectReplicas, .enableService: !isDone(.verifyService)
             default: !isDone(step.id)
@@ -137,7 +140,7 @@ struct HandoverProcedure {
                 )
             ]
         }
-        return backward.filter { ![.handBack, .enableService, .verifyService].contains($0.id) } + [
+        return backward.filter { ![.proveDisks, .handBack, .enableService, .verifyService].contains($0.id) } + [
             step(.cancelRollback, actions: cleanup)
         ]
     }
@@ -262,7 +265,9 @@ struct HandoverProcedure {
         let resumption =
             (same.isEmpty ? [] : reporting) + promotion + exclusion + [excluded]
             + state.resumingLocks(on: state.oldNodes)
-        return steps + [step(.restoreStorage, gates: [gate(.release, free)], actions: resumption)]
+        let proved =
+            free.filter { $0 != .sameDisk } + (same.isEmpty ? [] : sameDisks(givenUpBy: .new, needsProof: true))
+        return steps + [step(.restoreStorage, gates: [gate(.release, proved)], actions: resumption)]
     }
 
     // MARK: Helpers
@@ -284,7 +289,10 @@ struct HandoverProcedure {
         hasStorage ? [.released(by: side, extent)] : []
     }
 
-    private func sameDisks(givenUpBy side: ClusterSide) -> [Check] { hasStorage ? [.sameDisks(givenUpBy: side)] : [] }
+    private func sameDisks(givenUpBy side: ClusterSide, needsProof: Bool = false) -> [Check] {
+        hasStorage ? [.sameDisks(givenUpBy: side, needsProof: needsProof)] : []
+    }
+
     private func marking(on side: ClusterSide) -> [Action] { hasStorage ? [.markDisks(on: side)] : [] }
     private var reporting: [Action] { hasStorage ? [.reportDisks] : [] }
 

@@ -27,7 +27,11 @@ extension CmanMethod {
         let fitness = Check.validation.variant(parts: Check.fitToTakeOver.parts) { try $0.handover.invalidOnNewNodes() }
         let checks = state.prepared + [fitness, .testStart]
         let gates = pendingHandovers.map { GateDefinition(.handover, checks, subject: .stage($0)) }
-        return allFindings(at: [GateDefinition(.handover, [.newSideFences])] + gates, on: driver.surveyCluster())
+        let copies = Check.sameDisk.variant { try $0.devices.copiesOnUpgradedNodes }
+        return allFindings(
+            at: [GateDefinition(.handover, [.newSideFences, copies])] + gates,
+            on: driver.surveyCluster()
+        )
     }
 
     private func lacks(ofJoining node: UpgradePlan.Node) -> [Obstacle] {

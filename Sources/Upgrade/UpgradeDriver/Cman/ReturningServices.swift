@@ -57,9 +57,9 @@ extension CmanMethod {
         }
     }
 
-    /// Lets Pacemaker run the services again if their rollback has found a copy of a disk on the old side.
+    /// Lets Pacemaker run the services again if their rollback has not found their disks on the old side.
     func keepServices(of index: Int, after failure: DriverOutcome) throws -> DriverOutcome? {
-        guard failure.seen.contains(where: { $0.check == .sameDisk && !$0.isMissingAnswer }),
+        guard failure.seen.contains(where: { [.sameDisk, .devicesKnown].contains($0.check) && !$0.isMissingAnswer }),
             let current = state.journal.handover, current.hasOnlyRelabelled, current.started.contains(.stopService)
         else { return nil }
         let failedStep = driver.currentStep

@@ -12,12 +12,15 @@ package enum CIBSetting: Codable, Sendable, Hashable {
     case preference(node: String)
     /// The ban of a `ReturningCopy`. It has an id of its own, because it must outlast the bans of a switchover.
     case staleCopy(resource: String, node: String, role: String)
+    /// Keeps a service off a node that may have a copy of its disk.
+    case unprovedDisk(resource: String, node: String)
 
     /// Nil unless it is a constraint on one resource.
     package var placement: (resource: String, node: String, role: String?)? {
         switch self {
         case .location(let resource, let node, let role): (resource, node, role)
         case .staleCopy(let resource, let node, let role): (resource, node, role)
+        case .unprovedDisk(let resource, let node): (resource, node, nil)
         case .property, .standby, .parameter, .meta, .preference: nil
         }
     }
@@ -29,6 +32,7 @@ package enum CIBSetting: Codable, Sendable, Hashable {
         case .location(let resource, let node, let role):
             name = "ringbridge-\(resource)-\(role == nil ? "" : "promoted-")on-\(node)"
         case .staleCopy(let resource, let node, _): name = "ringbridge-\(resource)-stale-on-\(node)"
+        case .unprovedDisk(let resource, let node): name = "ringbridge-\(resource)-unproved-on-\(node)"
         case .preference(let node): name = "ringbridge-trial.\(node)"
         case .property, .standby, .parameter, .meta: return nil
         }
@@ -73,7 +77,7 @@ extension CIBChange {
         // Without --force the tool would change the parent or a child, if that has the attribute.
         case .meta(let id, let name): return resource(id, name) + ["--meta", "--force"]
         // `crm_resource --ban` would replace, and `--clear` remove, the administrator's own constraints.
-        case .location, .preference, .staleCopy:
+        case .location, .preference, .staleCopy, .unprovedDisk:
             return Self.constraintCommand(value == nil ? ["--delete"] : Self.creation, constraint)
         }
     }

@@ -15,6 +15,8 @@ package protocol UpgradeSite {
     /// Seconds since 1970 as the administrator's time.
     func clock(_ time: Double) -> String
     func sleep(_ seconds: Double)
+    /// 32 hexadecimal digits that no disk has yet.
+    func newToken() -> String
     /// Sends the request to all of the nodes at once, and waits for every reply.
     func exchange(_ request: AgentRequest, with nodes: [String]) -> [String: AgentReply]
     /// `exchange` calls `listener` again and again while it waits for a node that gives no sign of life.
@@ -97,6 +99,8 @@ extension Array {
 extension UpgradeSite {
     /// After so many seconds of waiting for a silent node, the other nodes' reports are too old.
     private static var surveyDelayLimit: Double { 5 }
+
+    package func newToken() -> String { (0..<32).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined() }
 
     package func watchSilence(_ listener: SilenceListener?) {}
 

@@ -56,8 +56,13 @@ package struct JournalEntry: Codable, Sendable {
     /// servers of MySQL.
     var fileSystems: [String: [ServiceFacts.FileSystem]]?
     var changesMySQL: Bool?
-    /// With `remember`, in a handover or its rollback: the contents of its disks before the services stop.
+    /// With `remember`, in a handover or any other move: the contents of its disks before the services stop.
     var disks: [String: DiskMark]?
+    /// With `remember`: changes to the `DiskLedger`.
+    var proofs: [DiskProof]?
+    var restingDisks: [String: DiskMark]?
+    var bans: [CIBSetting]?
+    var hasOpenProof: Bool?
     /// The latest `config_version` of cluster.conf, at the beginning of a visit or a handover.
     var configVersion: Int?
     /// With the `begin` of a rollback: whether the node still has its original packages and sources.

@@ -36,7 +36,7 @@ struct MoveGates {
         if side == .new { checks += baseline + cman.oldNodesPresent(for: index) + [.testStart] + cman.tags }
         checks += replicas(of: index)
         checks += side == .new ? [.fitToTakeOver, .placeable, .newSideFences] : [.rgmanagerRuns, .agreesWithRgmanager]
-        checks += cman.oneOwner + (cman.hasStorage(index) ? [.devicesKnown] : []) + hook
+        checks += cman.oneOwner + (cman.hasStorage(index) ? [.devicesKnown, .noCopies(on: side)] : []) + hook
         return checks + (side == .new ? cman.recorded + cman.prepared : [])
     }
 

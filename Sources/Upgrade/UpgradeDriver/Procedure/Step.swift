@@ -127,8 +127,13 @@ indirect enum Action: Sendable {
     case measureStorage
     /// Journals the contents of the disks of the step's handover, as the side that still uses them reads them.
     case markDisks(on: ClusterSide)
-    /// Prints what the comparison of those disks has found.
+    case markDisksOfMove(DiskMove)
+    /// Prints and journals what the comparison of those disks has found.
     case reportDisks
+    /// Journals which nodes see a write of a running service's node, and keeps Pacemaker's services off the others.
+    case proveDisks(DiskTest)
+    /// Journals the contents of the disks that only the step's node uses.
+    case noteRestingDisks
     /// Brings what prepare.sh has restored up to date, on the step's node or for the step's handover.
     case updateFiles
     /// Leaves the node in service if the step's hook has found nothing to install.

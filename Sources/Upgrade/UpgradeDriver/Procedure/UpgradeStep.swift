@@ -27,6 +27,9 @@ package enum UpgradeStep: String, Codable, Sendable {
     case write, reload, verify
     // The steps of a move from cman.
     case publish, republish, relocate, include, exclude, validate
+    case proveDisks = "prove-disks"
+    case confirmDisks = "confirm-disks"
+    case proveNode = "prove-node"
     case validateAgain = "validate-again"
     case lowerQuorum = "lower-quorum"
     case shiftVotes = "shift-votes"
@@ -142,6 +145,8 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .relocate: "move rgmanager's services to other nodes"
         case .include: "let Pacemaker use the node"
         case .exclude: "keep Pacemaker away from the node"
+        case .proveDisks, .confirmDisks: "prove that the nodes have the same disks"
+        case .proveNode: "prove that the node has the services' disks"
         case .validate: "validate on the upgraded nodes"
         case .validateAgain: "validate again before the handover resumes"
         case .removeNode: "remove the node from cluster.conf"

@@ -1,4 +1,5 @@
 import Applications
+import CmanTools
 import Reporting
 
 /// A step as `apply --dry-run` shows it.
@@ -130,9 +131,17 @@ package struct StepListing: Encodable, Sendable {
                     Command(place: .anyNode, command: $0.command, condition: "a replica still lacks its score")
                 }
             }
+        case .proveDisks:
+            let changes: [StorageChange] = [.writeProof("TOKEN", mounts: ["MOUNT"]), .removeProof(mounts: ["MOUNT"])]
+            let ban = CIBChange(.unprovedDisk(resource: "GROUP", node: "NODE"), "-INFINITY")
+            return changes.flatMap { list(.shell(.storage($0)), .anyNode) }.map {
+                Command(place: .anyNode, command: $0.command, condition: "it runs the service")
+            } + listing([ban], if: "an upgraded node does not see that")
         case .updateFiles:
             return [Command(place: .workstation, command: "update the files that prepare.sh has restored")]
-        case .saveCIB, .skipIfIdle, .manual, .measureStorage, .markDisks, .reportDisks: return []
+        case .saveCIB, .skipIfIdle, .manual, .measureStorage, .markDisks, .markDisksOfMove, .reportDisks,
+            .noteRestingDisks:
+            return []
         case .when(let condition, let action):
             return commands(of: action, on: node, in: plan).map { command in
                 var command = command

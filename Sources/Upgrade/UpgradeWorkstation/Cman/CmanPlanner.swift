@@ -330,10 +330,6 @@ final class CmanPlanner {
         }
         guard obstacles.isEmpty else { return }
         planner.findings += planner.driver.deviceObstacles().map { Finding(.critical, about: "storage", $0.sentence) }
-        for text in planner.driver.unnamedDisks() {
-            let remedy = "the handover compares its content, but you must check the disks of each node that joins later"
-            planner.note("storage", text, remedy: remedy)
-        }
         let summary = "all \(plan.nodes.count) nodes have quorum, and each resource is active only where clustat has it"
         planner.findings.append(.ok(summary, about: "cluster"))
     }

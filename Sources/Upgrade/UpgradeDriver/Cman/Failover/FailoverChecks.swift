@@ -10,6 +10,20 @@ extension Check {
         return $0.snapshot.transition == nil ? $0.snapshot.failedStops : [.moving]
     }
 
+    static func stopped(_ services: [CmanPlan.Service]) -> Check {
+        stoppedByPacemaker.variant {
+            try HandoverChecks(snapshot: $0.sides, site: $0.site, services: services).activeOnNewNodes()
+        }
+    }
+
+    /// While a service is held, a dead node must not keep it from Pacemaker for long.
+    var impatient: Check {
+        variant(parts: parts) { [self] evaluation in
+            let silent = evaluation.snapshot.survey.failures.sorted { $0.key < $1.key }.map(\.value)
+            return silent.isEmpty ? try evaluate(evaluation) : silent.map { $0.lasting(HandoverChecks.lag) }
+        }
+    }
+
     static func harmlessMove(of service: CmanPlan.Service, to node: String, by changes: [CIBChange]) -> Check {
         takeover.variant {
             let effect = try MoveEffect(of: changes, moving: service, to: node, on: $0.sides, site: $0.site)

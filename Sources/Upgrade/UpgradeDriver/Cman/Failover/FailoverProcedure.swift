@@ -1,35 +1,55 @@
+import CmanTools
+
 /// The steps that take one service to its other nodes, and back.
 ///
-/// A constraint only draws a service to a node, so Pacemaker can always recover it elsewhere. Each one expires, in case
-/// the driver never returns.
+/// Pacemaker would start a service as soon as it has stopped, so each move holds it in between for the checks of a
+/// handover. A constraint only draws a service to a node, so Pacemaker can always recover it elsewhere. Each one
+/// expires, in case the driver never returns.
 struct FailoverProcedure {
+    /// After a failed start, the service goes back to the node with its latest local files.
+    private static let fallbackScore = "10000"
+
     let state: CmanState
     let service: CmanPlan.Service
-    /// See `FailoverMove.homes`.
+    /// See `FailoverMove`.
     let homes: [String: String]
+    let followers: [String]
     let hooks: Set<Hook>
     let settle: Double
 
     var home: String { homes[service.name] ?? "" }
 
-    func tour(of targets: [String]) -> [Step] {
-        let moves = zip([nil] + targets.map(Optional.some), targets).map { previous, node in
-            // In the other order, the service could start towards a third node in between.
-            let changes = [drawing(service, to: node)] + (previous.map { [releasing(service, from: $0)] } ?? [])
+    /// With `pinsOthers`, it is known that the services which do not follow can stay where they are.
+    func tour(of targets: [String], pinsOthers: Bool) -> [Step] {
+        let moves = zip([home] + targets, targets).flatMap { previous, node in
+            let pins = pinsOthers ? drawingOthersHome : []
+            let changes =
+                [drawing(service, to: node), releasing(service, from: previous)] + state.liftingBans(on: node)
             let harmless = Check.harmlessMove(of: service, to: node, by: changes)
             var step = step(.testFailover, "move to \(node)", to: node)
-            step.gates = [GateDefinition(.failover, [.bothSidesHealthy] + state.baseline + [harmless])]
-            step.actions = changes.map(Action.set) + [.wait(arrival(.failover, at: [service.name: node]))]
-            return step
+            let checks = [.bothSidesHealthy] + state.baseline + [harmless] + disksReady(on: node)
+            step.gates = [GateDefinition(.failover, checks)]
+            step.actions = pins + moving(from: previous, to: node)
+            step.actions += [
+                .wait(arrival(.failover, at: [service.name: node])), .set(releasing(service, from: previous)),
+            ]
+            return provingDisks + [step]
         }
-        var back = returning(from: targets.suffix(1))
-        back.actions.append(.wait(arrival(.failback, at: homes)))
-        return moves + [back, clearing]
+        return moves + returning(from: targets.last ?? home) + [clearing]
     }
 
-    /// The return after a failure or an interruption. `obstacles` name the starts that have exceeded their limits.
-    func recovery(after obstacles: [Obstacle]) -> Step {
-        var step = returning(from: otherNodes)
+    func returning(from node: String) -> [Step] {
+        var step = step(.returnService, "move back to \(home)", to: home)
+        step.gates = disksReady(on: home).map { GateDefinition(.failback, [$0]) }
+        step.actions = drawingOthersHome + moving(from: node, to: home) + [.wait(arrival(.failback, at: homes))]
+        return provingDisks + [step]
+    }
+
+    /// After a failure or an interruption, runs the service on `holder`, which has its latest local files.
+    /// `obstacles` name the starts that have exceeded their limits.
+    func settling(on holder: String, isRunningThere: Bool, after obstacles: [Obstacle]) -> Step {
+        var step = step(.returnService, "run on \(holder)", to: holder)
+        step.actions = isRunningThere ? [] : stopping
         for obstacle in obstacles {
             guard let resource = obstacle.starting, let node = obstacle.node,
                 let owner = affected.first(where: { $0.resources.contains(resource) })
@@ -38,16 +58,20 @@ struct FailoverProcedure {
                 .when(.agentAnswers(node))
         }
         // A failure can keep a service stopped on all nodes. Only that of a stop must not be forgotten.
-        step.actions.append(.wait(GateDefinition(.failback, [.restingWithoutFailedStop])))
-        step.actions += affected.map { Action.forgetFailures(group: $0.group) }.when(.pacemakerHasFailures)
-        step.actions.append(.wait(arrival(.failback, at: homes, followsCleanup: true)))
+        let rest = [Check.restingWithoutFailedStop] + (isRunningThere ? [] : [.stopped(movers)])
+        step.actions.append(.wait(GateDefinition(.failback, rest.map(\.impatient))))
+        step.actions += drawingOthersHome + [.set(drawing(service, to: holder))]
+        step.actions += service.nodes.filter { $0 != holder }.map { .set(releasing(service, from: $0)) }
+        step.actions += affected.map { Action.forgetFailures(group: $0.group) }.when(.pacemakerHasFailures) + starting
+        let places = homes.merging(movers.map { ($0.name, holder) }) { _, new in new }
+        step.actions.append(.wait(arrival(.failback, at: places, followsCleanup: true)))
         return step
     }
 
-    /// Removes every constraint that the test can have set.
+    /// Removes every constraint that the test can have set, and lets Pacemaker run the services.
     var clearing: Step {
         var step = step(.clearMoves, UpgradeStep.clearMoves.title, to: home)
-        step.actions = otherNodes.map { .set(releasing(service, from: $0)) }
+        step.actions = starting + service.nodes.filter { $0 != home }.map { .set(releasing(service, from: $0)) }
         step.actions += affected.compactMap { each in homes[each.name].map { .set(releasing(each, from: $0)) } }
         return step
     }
@@ -55,14 +79,38 @@ struct FailoverProcedure {
     /// Opens once the services run anywhere.
     var endOfStarts: GateDefinition { GateDefinition(.failover, [.arrival(of: affected, at: [:])]) }
 
-    private var affected: [CmanPlan.Service] { state.cman.services.filter { homes[$0.name] != nil } }
-    private var otherNodes: [String] { service.nodes.filter { $0 != home } }
+    /// In the order of their start.
+    var movers: [CmanPlan.Service] {
+        state.cman.services.filter { $0.name == service.name || followers.contains($0.name) }
+    }
 
-    private func returning(from nodes: [String]) -> Step {
-        var step = step(.returnService, "move back to \(home)", to: home)
-        step.actions = affected.compactMap { each in homes[each.name].map { .set(drawing(each, to: $0)) } }
-        step.actions += nodes.map { .set(releasing(service, from: $0)) }
-        return step
+    private var affected: [CmanPlan.Service] { state.cman.services.filter { homes[$0.name] != nil } }
+    private var hasStorage: Bool { movers.contains { $0.storage?.isEmpty == false } }
+    private var provingDisks: [Step] { hasStorage ? state.provingDisks(of: state.handovers(of: movers)) : [] }
+    private var stopping: [Action] { movers.reversed().map { setRole(of: $0, to: "Stopped") } }
+    private var starting: [Action] { movers.map { setRole(of: $0, to: "Started") } }
+
+    private var drawingOthersHome: [Action] {
+        affected.filter { $0.name != service.name && !followers.contains($0.name) }.compactMap { other in
+            homes[other.name].map { .set(drawing(other, to: $0)) }
+        }
+    }
+
+    private func moving(from giver: String, to receiver: String) -> [Action] {
+        let move = DiskMove(services: movers, from: giver, to: receiver)
+        var fallback = drawing(service, to: giver)
+        fallback.value = Self.fallbackScore
+        let released = [Check.stopped(movers)] + (hasStorage ? [.sameDisks(in: move)] : [])
+        // The constraints change only while the service is stopped, or Pacemaker would move it at once.
+        return (hasStorage ? [.markDisksOfMove(move)] : []) + stopping
+            + [.wait(GateDefinition(.release, released.map(\.impatient)))] + (hasStorage ? [.reportDisks] : [])
+            + [.set(fallback), .set(drawing(service, to: receiver))] + starting
+    }
+
+    private func disksReady(on node: String) -> [Check] { hasStorage ? [.noCopies(of: movers, on: node)] : [] }
+
+    private func setRole(of service: CmanPlan.Service, to role: String) -> Action {
+        .set(CIBChange(.meta(resource: service.group, name: "target-role"), role))
     }
 
     private func arrival(_ name: Gate, at places: [String: String], followsCleanup: Bool = false) -> GateDefinition {
@@ -87,7 +135,7 @@ struct FailoverProcedure {
 
     private func step(_ id: UpgradeStep, _ title: String, to node: String) -> Step {
         var step = Step(id, "\(service.name): \(title)", completedBy: [])
-        step.move = FailoverMove(service: service.name, node: node, homes: homes)
+        step.move = FailoverMove(service: service.name, node: node, homes: homes, followers: followers)
         return step
     }
 }
@@ -95,5 +143,17 @@ struct FailoverProcedure {
 extension CmanPlan.Service {
     func preference(for node: String) -> CIBChange {
         CIBChange(.location(resource: group, node: node, role: nil), "INFINITY")
+    }
+}
+
+extension CmanState {
+    func handovers(of services: [CmanPlan.Service]) -> [Int] {
+        let names = Set(services.map(\.name))
+        return cman.handovers.indices.filter { cman.handovers[$0].services.contains { names.contains($0.name) } }
+    }
+
+    /// For a simulation. A move proves the disks of such a node, or is refused.
+    func liftingBans(on node: String) -> [CIBChange] {
+        journal.disks.bans.filter { $0.placement?.node == node }.map { CIBChange($0, nil) }
     }
 }

@@ -4,12 +4,18 @@ struct FailoverMove: Codable, Sendable {
     var node: String
     /// Where the service ran before its test, and where those did that its moves interrupt.
     var homes: [String: String]
+    /// Those of them that Pacemaker moves with it.
+    var followers: [String]?
 }
 
 /// What the journal says about the failover test.
 struct FailoverProgress: Sendable {
     /// The latest move of a service that may still have our constraints.
     private(set) var openMove: FailoverMove?
+    /// Where that service has last passed, and so has its latest local files.
+    private(set) var holder: String?
+    /// By disk, before the latest stop.
+    private(set) var marks: [String: DiskMark] = [:]
     /// By service and node, whether the latest move there has passed.
     private var results: [String: [String: Bool]] = [:]
 
@@ -18,11 +24,13 @@ struct FailoverProgress: Sendable {
     }
 
     mutating func add(_ entry: JournalEntry) {
+        if entry.stage == nil { marks = entry.disks ?? marks }
         guard let move = entry.move else { return }
         if entry.step == .clearMoves {
-            if entry.state == .done { openMove = nil }
+            if entry.state == .done { (openMove, holder) = (nil, nil) }
         } else {
             openMove = move
+            if entry.state == .done { holder = move.node }
             results[move.service, default: [:]][move.node] = entry.state == .done
         }
     }

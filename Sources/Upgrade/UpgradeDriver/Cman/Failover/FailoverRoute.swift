@@ -5,13 +5,15 @@ import UpgradeModel
 struct MoveEffect {
     /// The other services that restart or move.
     var interrupted: [String]
+    /// Those of them that go to the same node.
+    var followers: [String]
     /// Completes "because"; nil if the move is harmless.
     var objection: String?
 
     init(
         of changes: [CIBChange],
         moving service: CmanPlan.Service,
-        to node: String,
+        to target: String,
         on sides: CmanSnapshot,
         site: any UpgradeSite
     ) throws(Obstacle) {
@@ -23,11 +25,21 @@ struct MoveEffect {
         let stopped = Set(transitions.joined().filter { $0.task == .stop }.map(\.resource))
         let others = sides.state.cman.services.filter { $0.name != service.name }
         interrupted = others.filter { !stopped.isDisjoint(with: $0.resources) }.map(\.name)
+        func node(of other: CmanPlan.Service, in instances: [ResourceInstance]) -> String? {
+            instances.first { $0.resource == other.resources.first }?.node
+        }
+        let moved = others.filter { other in
+            node(of: other, in: after).map { $0 != node(of: other, in: before) } == true
+        }
+        followers = moved.filter { node(of: $0, in: after) == target }.map(\.name)
+        let displaced = moved.filter { node(of: $0, in: after) != target }.map(\.name)
         let lost = Set(before.filter { !$0.isFenceDevice }.resources).subtracting(after.resources)
-        if !Set(after.filter { $0.node == node }.resources).isSuperset(of: service.resources) {
+        if !Set(after.filter { $0.node == target }.resources).isSuperset(of: service.resources) {
             objection = "a constraint, a failure or a standby keeps it away"
         } else if !lost.isEmpty {
             objection = "Pacemaker would stop \(Phrase.shortList(lost.sorted())) for it"
+        } else if !displaced.isEmpty {
+            objection = "Pacemaker would move \(Phrase.shortList(displaced)) to another node for it"
         }
     }
 }
@@ -39,6 +51,7 @@ struct FailoverRoute {
     var targets: [String]
     /// The other services that these moves interrupt. Until `simulate`, all that may depend on this one.
     var interrupted: Set<String>
+    var followers: Set<String> = []
     var isSimulated = false
     /// A sentence for each node that is left out.
     var omissions: [String] = []
@@ -48,10 +61,11 @@ struct FailoverRoute {
         interrupted = []
         isSimulated = true
         for node in targets {
-            let changes = [service.preference(for: node)]
+            let changes = [service.preference(for: node)] + sides.state.liftingBans(on: node)
             let effect = try MoveEffect(of: changes, moving: service, to: node, on: sides, site: site)
             guard let objection = effect.objection else {
                 interrupted.formUnion(effect.interrupted)
+                followers.formUnion(effect.followers)
                 continue
             }
             targets.removeAll { $0 == node }

@@ -12,7 +12,9 @@ extension CmanMethod {
         for route in routes where !route.targets.isEmpty {
             try holdIfAsked(before: route.service)
             let procedure = procedure(for: route, on: present)
-            do { try driver.run(procedure.tour(of: route.targets)) } catch let failure as DriverOutcome {
+            do { try driver.run(procedure.tour(of: route.targets, pinsOthers: route.isSimulated)) } catch let failure
+                as DriverOutcome
+            {
                 throw try undoMove(of: procedure, after: failure)
             }
             present = sides(of: try driver.waitForGate(healthy))
@@ -24,15 +26,19 @@ extension CmanMethod {
         guard let move = state.journal.failover.openMove,
             let service = cman.services.first(where: { $0.name == move.service })
         else { return }
-        let procedure = procedure(for: service, homes: move.homes)
+        let procedure = procedure(for: service, homes: move.homes, followers: move.followers ?? [])
         var obstacles: [Obstacle] = []
-        // A start that is under way gets its usual time.
-        do { try driver.waitForGate(procedure.endOfStarts) } catch let failure as DriverOutcome {
-            obstacles = failure.seen
+        var holder = state.journal.failover.holder ?? procedure.home
+        let enabled = driver.surveyCluster().nodesWithDC().first?.report.enabledResources
+        if enabled?.isSuperset(of: procedure.movers.flatMap(\.resources)) != false {
+            // A start that is under way gets its usual time. Clients may have written since.
+            do {
+                holder = sides(of: try driver.waitForGate(procedure.endOfStarts)).owners[service.name] ?? holder
+            } catch let failure as DriverOutcome { obstacles = failure.seen }
         }
         // The return erases these failures from Pacemaker's history.
         for obstacle in obstacles { site.report(DriverEvent(event: .notice, time: site.now, text: obstacle.sentence)) }
-        try recover(by: procedure, after: obstacles)
+        try recover(by: procedure, on: holder, after: obstacles)
     }
 
     /// For the dry run and `status`.
@@ -40,12 +46,15 @@ extension CmanMethod {
         if let move = state.journal.failover.openMove,
             let service = cman.services.first(where: { $0.name == move.service })
         {
-            let procedure = procedure(for: service, homes: move.homes)
-            return [procedure.recovery(after: []), procedure.clearing]
+            let procedure = procedure(for: service, homes: move.homes, followers: move.followers ?? [])
+            let owner = sides.owners[service.name]
+            let holder = owner ?? state.journal.failover.holder ?? procedure.home
+            return [procedure.settling(on: holder, isRunningThere: owner != nil, after: [])]
+                + (holder == procedure.home ? [] : procedure.returning(from: holder)) + [procedure.clearing]
         }
         guard options.testsFailover else { return [] }
         return try driver.require { try routes(on: sides) }.filter { !$0.targets.isEmpty }.flatMap {
-            procedure(for: $0, on: sides).tour(of: $0.targets)
+            procedure(for: $0, on: sides).tour(of: $0.targets, pinsOthers: $0.isSimulated)
         }
     }
 
@@ -73,27 +82,58 @@ extension CmanMethod {
             outcome.node = move.node
         }
         let failedStep = driver.currentStep
-        do { try recover(by: procedure, after: failure.seen) } catch let second as DriverOutcome {
+        let holder = state.journal.failover.holder ?? procedure.home
+        // A return that has failed is not tried again.
+        let goesHome = failure.gate != .failback && move.node != procedure.home
+        do { try recover(by: procedure, on: holder, goesHome: goesHome, after: failure.seen) } catch let second
+            as DriverOutcome
+        {
             outcome.seen = (failure.seen + second.seen).distinct
             outcome.remedy = second.remedy
             return outcome
         }
         driver.currentStep = failedStep
-        outcome.remedy =
-            "\(move.service) runs on \(procedure.home) again. Fix the cause, then run \(Self.failoverCommand)."
+        let node = goesHome ? procedure.home : holder
+        outcome.remedy = "\(move.service) runs on \(node) again. Fix the cause, then run \(Self.failoverCommand)."
         return outcome
     }
 
-    private func recover(by procedure: FailoverProcedure, after obstacles: [Obstacle]) throws {
-        do { try driver.run([procedure.recovery(after: obstacles)]) } catch var failure as DriverOutcome {
+    private func recover(
+        by procedure: FailoverProcedure,
+        on holder: String,
+        goesHome: Bool = true,
+        after obstacles: [Obstacle]
+    )
+        throws
+    {
+        try settle(procedure, on: holder, after: obstacles)
+        if goesHome, holder != procedure.home {
+            do { try driver.run(procedure.returning(from: holder)) } catch var failure as DriverOutcome {
+                let failedStep = driver.currentStep
+                try recover(by: procedure, on: holder, goesHome: false, after: failure.seen)
+                driver.currentStep = failedStep
+                failure.summary = "\(procedure.service.name) has not returned to \(procedure.home):"
+                failure.remedy = "It stays on \(holder). Fix the cause, and repeat the command."
+                throw failure
+            }
+        }
+        try driver.run([procedure.clearing])
+    }
+
+    private func settle(_ procedure: FailoverProcedure, on holder: String, after obstacles: [Obstacle]) throws {
+        let owners = sides(of: driver.surveyCluster()).owners
+        let isRunning = procedure.movers.allSatisfy { owners[$0.name] == holder }
+        do {
+            try driver.run([procedure.settling(on: holder, isRunningThere: isRunning, after: obstacles)])
+        } catch var failure as DriverOutcome {
             let name = procedure.service.name
             let blocked = driver.surveyCluster().failedStops
-            failure.summary = "\(name) has not returned to \(procedure.home) after its failover test:"
-            // After a failed stop the constraint stays, or the cleanup would start the service on the faulty node.
-            guard blocked.isEmpty else {
+            failure.summary = "\(name) has not returned to \(holder) after its failover test:"
+            let remains = failure.seen.contains { $0.check == .stoppedByPacemaker && !$0.isMissingAnswer }
+            guard blocked.isEmpty, !remains else {
                 failure.seen = (failure.seen + blocked).distinct
                 failure.remedy =
-                    "After that cleanup, Pacemaker starts \(name) on \(procedure.home). Then repeat the command."
+                    "\(name) stays down, or it could run twice. Afterwards, repeat the command to start it."
                 throw failure
             }
             let failedStep = driver.currentStep
@@ -104,17 +144,25 @@ extension CmanMethod {
                 + "Fix the cause, run `crm_resource --cleanup` on a node, and repeat the command."
             throw failure
         }
-        try driver.run([procedure.clearing])
     }
 
     private func procedure(for route: FailoverRoute, on sides: CmanSnapshot) -> FailoverProcedure {
         var homes = nextPhase == nil ? sides.owners.filter { route.interrupted.contains($0.key) } : [:]
         homes[route.service.name] = route.home
-        return procedure(for: route.service, homes: homes)
+        return procedure(for: route.service, homes: homes, followers: route.followers.sorted())
     }
 
-    private func procedure(for service: CmanPlan.Service, homes: [String: String]) -> FailoverProcedure {
-        FailoverProcedure(state: state, service: service, homes: homes, hooks: site.hooks, settle: options.settle)
+    private func procedure(for service: CmanPlan.Service, homes: [String: String], followers: [String])
+        -> FailoverProcedure
+    {
+        FailoverProcedure(
+            state: state,
+            service: service,
+            homes: homes,
+            followers: followers,
+            hooks: site.hooks,
+            settle: options.settle
+        )
     }
 }
 

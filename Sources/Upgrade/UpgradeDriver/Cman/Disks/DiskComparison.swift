@@ -7,12 +7,16 @@ struct DiskMark: Codable, Sendable, Equatable {
     var content: String
 }
 
-/// What the last comparison of a run has found, in sentences.
+/// What the last comparison of a run has found.
 final class DiskVerdicts {
-    /// The disks whose equal bytes have not just changed.
-    var unchanged: Set<String> = []
+    /// The disks that some receiver does not have.
+    var refused: Set<String> = []
     /// The disks on which the receivers have seen a change.
     var proven: Set<String> = []
+    /// By such a disk, all nodes that have seen it.
+    var witnesses: [String: [String]] = [:]
+    /// What to journal once the gate has opened.
+    var proofs: [DiskProof] = []
     var confirmed: [String] = []
     var notCompared: [String] = []
 }
@@ -74,24 +78,27 @@ struct DiskComparison {
         var obstacles: [Obstacle] = []
         var views = Dictionary(uniqueKeysWithValues: disks.views)
         for subject in directSubjects where views[subject] == nil { views[subject] = [:] }
-        (verdicts.confirmed, verdicts.unchanged, verdicts.proven) = ([], [], [])
-        verdicts.notCompared = disks.state.services(of: [disks.index]).flatMap(disks.state.unidentifiedMounts).map {
+        (verdicts.confirmed, verdicts.refused, verdicts.proven) = ([], [], [])
+        (verdicts.witnesses, verdicts.proofs) = ([:], [])
+        verdicts.notCompared = disks.services.flatMap(disks.state.unidentifiedMounts).map {
             "not compared: the file system of \($0), because it has not been seen mounted, or has no UUID"
         }
         for (subject, byNode) in views.sorted(by: { $0.key < $1.key }) {
             switch outcome(for: subject, byNode, since: marks[subject], mayLoseDisks: mayLoseDisks) {
             case .same(let giver, let readers):
                 verdicts.proven.insert(subject)
+                let original = content(of: byNode[giver], on: giver)
+                verdicts.witnesses[subject] = byNode.keys.filter { content(of: byNode[$0], on: $0) == original }
+                    .sorted()
                 let see = readers.count == 1 ? "sees" : "see"
                 verdicts.confirmed.append(
                     "\(Phrase.list(readers)) \(see) the last change to \(subject), as \(giver) does"
                 )
             case .notCompared(let reason): verdicts.notCompared.append("not compared: \(subject), because \(reason)")
-            case .unchanged(let reason):
-                verdicts.unchanged.insert(subject)
-                verdicts.notCompared.append("not compared: \(subject), because \(reason)")
-            case .refused(let found): obstacles += found.map { $0.lasting(Self.lag).found(by: .sameDisk) }
-            case .onVolume: break
+            case .refused(let found):
+                verdicts.refused.insert(subject)
+                obstacles += found.map { $0.lasting(Self.lag).found(by: .sameDisk) }
+            case .onVolume, .replicated: break
             }
         }
         return obstacles
@@ -100,10 +107,11 @@ struct DiskComparison {
     private enum Outcome {
         case same(giver: String, receivers: [String])
         case notCompared(because: String)
-        case unchanged(because: String)
         case refused([Obstacle])
         /// A logical volume is active on one side at most, so its physical volumes are compared instead.
         case onVolume
+        /// DRBD gives each node a disk of its own, so its states are checked instead.
+        case replicated
     }
 
     private func outcome(
@@ -112,7 +120,7 @@ struct DiskComparison {
         since mark: DiskMark?,
         mayLoseDisks: Bool
     ) -> Outcome {
-        if isReplicated(subject, byNode) { return .notCompared(because: "DRBD gives each node a disk of its own") }
+        if disks.isReplicated(subject, byNode) { return .replicated }
         let readers = readers(in: byNode)
         let writers = mark.map { [$0.node] } ?? givers
         let originals = writers.compactMap { node in content(of: byNode[node], on: node).map { (node, $0) } }
@@ -137,18 +145,14 @@ struct DiskComparison {
             return isSame ? nil : Obstacle(.resource, node: node, text)
         }
         guard faults.isEmpty else { return .refused(faults) }
-        guard let mark else { return .unchanged(because: "it is not known to have changed just now") }
+        guard let mark else { return .notCompared(because: "it is not known to have changed just now") }
         return mark.content == original
-            ? .unchanged(because: "the stop has not changed it")
+            ? .notCompared(because: "the stop has not changed it")
             : .same(giver: giver, receivers: readers)
     }
 
     func readers(in byNode: [String: DiskChecks.Disk]) -> [String] {
         receivers.filter { node in byNode[node].map { $0.users.isEmpty || $0.users.contains(node) } == true }
-    }
-
-    func isReplicated(_ subject: String, _ byNode: [String: DiskChecks.Disk]) -> Bool {
-        byNode.values.contains(where: \.isReplica) || replicatedSubjects.contains(subject)
     }
 
     private func content(of disk: DiskChecks.Disk?, on node: String) -> String? {
@@ -159,21 +163,10 @@ struct DiskComparison {
         byNode.contains { node, disk in disks.reports[node]?.volumes.contains { $0.path == disk.paths[0] } == true }
     }
 
-    private var fileSystems: [ServiceFacts.FileSystem] {
-        disks.state.services(of: [disks.index]).flatMap(disks.state.fileSystems).filter { !$0.isShare }
-    }
-
-    private var tables: [LockTable] { disks.state.storage(of: disks.index).lockTables }
-
     /// The file systems for which no physical volume stands. Each gets a verdict even if no node finds it.
-    private var directSubjects: [String] {
+    var directSubjects: [String] {
         let groups = Set(disks.reports.values.flatMap(\.volumes).map(\.group))
-        return fileSystems.filter { !groups.contains($0.volumeGroup ?? "") }.map(DiskChecks.subject)
-            + tables.filter { !groups.contains($0.volume?.group ?? "") }.map(DiskChecks.subject)
-    }
-
-    private var replicatedSubjects: [String] {
-        fileSystems.filter { $0.device.hasPrefix(DiskChecks.replica) }.map(DiskChecks.subject)
-            + tables.filter { $0.device.hasPrefix(DiskChecks.replica) }.map(DiskChecks.subject)
+        return disks.fileSystems.filter { !groups.contains($0.volumeGroup ?? "") }.map(DiskChecks.subject)
+            + disks.tables.filter { !groups.contains($0.volume?.group ?? "") }.map(DiskChecks.subject)
     }
 }

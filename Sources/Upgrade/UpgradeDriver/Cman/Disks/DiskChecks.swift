@@ -7,6 +7,12 @@ struct DiskChecks {
     let index: Int
     /// By node.
     let reports: [String: DeviceReport]
+    /// The names of the services that move without the rest of their handover.
+    var selection: [String]?
+
+    var services: [CmanPlan.Service] { state.services(of: [index]).filter { selection?.contains($0.name) != false } }
+    var fileSystems: [ServiceFacts.FileSystem] { services.flatMap(state.fileSystems).filter { !$0.isShare } }
+    var tables: [LockTable] { selection == nil ? state.storage(of: index).lockTables : [] }
 
     /// Nothing shows which of two such disks the other side has used, so this has no waiver.
     var copies: [Obstacle] {
@@ -57,19 +63,9 @@ struct DiskChecks {
         }
     }
 
-    /// The disks whose WWIDs cannot be compared, in sentences.
-    var unnamedDisks: [String] {
-        identifiers.compactMap { subject, byNode in
-            let silent = byNode.filter(\.value.isEmpty).keys.sorted()
-            guard !silent.isEmpty, byNode.count > 1 else { return nil }
-            return "not compared: the WWID of \(subject), because it has none on \(Phrase.list(silent))"
-        }
-    }
-
-    /// Whether `otherDisks` can compare the disk on all of `nodes`.
-    func hasWWID(_ subject: String, on nodes: [String]) -> Bool {
-        let byNode = identifiers.first { $0.subject == subject }?.byNode ?? [:]
-        return nodes.allSatisfy { byNode[$0]?.isEmpty == false }
+    func haveSameWWID(_ byNode: [String: Disk], on first: String, and second: String) -> Bool {
+        let wwids = [first, second].compactMap { node in byNode[node].flatMap { reports[node]?.wwids[$0.paths[0]] } }
+        return first != second && wwids.count == 2 && !Self.differ(wwids[0], wwids[1])
     }
 
     /// The WWIDs that each node gives for each disk. A logical volume has none, and DRBD has a disk on each node.
@@ -138,8 +134,6 @@ struct DiskChecks {
     static let replica = "/dev/drbd"
     private static let powerPath = "/dev/emcpower"
 
-    private var tables: [LockTable] { state.storage(of: index).lockTables }
-
     static func subject(of table: LockTable) -> String { "GFS2 \(LockTable.fileSystem(of: table.old))" }
     static func subject(of fileSystem: ServiceFacts.FileSystem) -> String { "the file system of \(fileSystem.mount)" }
 
@@ -156,7 +150,7 @@ struct DiskChecks {
                 isDirect: false
             )
         }
-        for service in state.services(of: [index]) {
+        for service in services {
             for fileSystem in state.fileSystems(of: service) {
                 let paths = distinct(report.fileSystems.filter { $0.name == fileSystem.uuid }.map(\.path)) {
                     $0 == fileSystem.device
@@ -171,7 +165,8 @@ struct DiskChecks {
         }
         for (group, users) in state.volumeGroups(of: index) {
             let volumes = report.volumes.filter { $0.group == group }
-            let services = state.services(of: [index]).filter { state.volumeGroups(of: $0).contains(group) }
+            let services = services.filter { state.volumeGroups(of: $0).contains(group) }
+            guard selection == nil || !services.isEmpty else { continue }
             let namesakes = Dictionary(grouping: volumes, by: \.groupID).values.map { $0[0].path }
             disks.append(Disk(subject: "a volume group \(group)", paths: namesakes, isDirect: false, isGroup: true))
             disks += Dictionary(grouping: volumes, by: \.id).map { id, copies in
