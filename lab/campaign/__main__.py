@@ -13,7 +13,7 @@ from lab.campaign.cluster import Stack
 from lab.campaign.draw import draw
 from lab.campaign.plan import Plan, ScriptError, parse
 from lab.campaign.trial import Result, Trial
-from lab.cluster.installation import install, named_corosync2, named_release
+from lab.cluster.installation import install, named_corosync2
 
 
 def _options() -> argparse.Namespace:
@@ -53,15 +53,11 @@ def _jobs(options: argparse.Namespace) -> Iterator[Job[Plan]]:
         choice = options.without_ringbridge or "ringbridge"
         return Stack(("knet", "old")[seed % 2] if choice == "both" else choice)
 
-    has_corosync2, has_release = named_corosync2() is not None, named_release() is not None
+    has_corosync2 = named_corosync2() is not None
     if options.script is not None:
         plan = parse(options.script)
         if not has_corosync2 and plan.needs_corosync2:
             raise ScriptError("`encrypted` and `rings=2` need a real corosync 2.4: set RINGBRIDGE_DAEMON to its prefix")
-        if not has_release and plan.needs_release:
-            raise ScriptError(
-                "`upgrade-with-release` needs an earlier release: set RINGBRIDGE_RELEASE to its Debian package"
-            )
         yield Job("script", plan, stack(1))
     elif options.expected is not None:
         failures = {failure.name: failure for failure in expected.load()}
@@ -73,7 +69,7 @@ def _jobs(options: argparse.Namespace) -> Iterator[Job[Plan]]:
         for seed in options.seeds:
             yield Job(
                 f"seed-{seed}" + "-stock" * bool(options.without_ringbridge),
-                draw(seed, has_corosync2, has_release),
+                draw(seed, has_corosync2),
                 stack(seed),
             )
 
@@ -93,7 +89,6 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
             else None
         )
         words = [f"RINGBRIDGE_DAEMON={shlex.quote(str(installation.corosync2))}"] if installation.corosync2 else []
-        words += [f"RINGBRIDGE_RELEASE={shlex.quote(str(named_release()))}"] * installation.has_release
         words += [
             "python3 -m lab.campaign",
             *([f"--package {shlex.quote(str(options.package))}"] if options.package else []),

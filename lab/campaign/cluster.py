@@ -94,7 +94,7 @@ class MixedCluster(Cluster):
     def system(self, node: Node) -> System:
         """Debian 12 or 13, with the corosync that speaks the node's wire protocol."""
         old_wire = self.stack is Stack.OLD or (self.stack is Stack.RINGBRIDGE and not node.upgraded)
-        return self.installation.system(node.upgraded, old_wire, node.has_release)
+        return self.installation.system(node.upgraded, old_wire)
 
     def configure(self, node: Node) -> None:
         """Installs the node's files and faults."""

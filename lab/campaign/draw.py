@@ -9,16 +9,11 @@ from lab.campaign.plan import PORTS, Plan, Step, step
 from lab.cluster.shape import TOKENS, Shape
 
 T = TypeVar("T")
-RELEASE_PERIOD = 16
-"""One seed of so many has a node with an earlier release, if there is one."""
 
 
-def draw(seed: int, has_corosync2: bool, has_release: bool = False) -> Plan:
+def draw(seed: int, has_corosync2: bool) -> Plan:
     """The plan of `seed`. Without a corosync 2 the old ring has one network and no key, because corosync 3 has neither over udpu."""
     drawing = _Drawing(seed, has_corosync2)
-    if has_release and seed % RELEASE_PERIOD == 0:
-        drawing.two_releases()
-        return Plan(drawing.shape, tuple(drawing.steps))
     drawing.moment()
     for _ in range(drawing.pick({1: 3, 2: 4, 3: 3})):
         drawing.fault()
@@ -90,20 +85,6 @@ class _Drawing:
                 self.add("retire-relay", node)
             for node in self.order[: self.random.randint(0, count) if phase == "after the end" else 0]:
                 self.add("uninstall", node)
-
-    def two_releases(self) -> None:
-        """One node gets the earlier release. The faults are among those that it survives, and the upgrade goes on to its end."""
-        earlier = self.random.choice(self.order)
-        for index, node in enumerate(self.order):
-            self.add("upgrade-with-release" if node == earlier else "upgrade", node)
-            if self.chance(0.6):
-                target = self.random.choice(self.order[: index + 1])
-                faults = {
-                    step("kill", target, "relay"): 3,
-                    step("restart", target, "corosync"): 1,
-                    step("reboot", target): 1,
-                }
-                self.steps.append(self.pick(faults))
 
     def _interrupt(self, node: int, boot: str) -> None:
         move = [step(verb, node) for verb in ("stop-stack", boot, "start-corosync", "start-pacemaker")]

@@ -83,11 +83,8 @@ def _ask(cluster: Cluster, node: Node, with_status: bool) -> dict[str, object]:
     seen = _reading(node)
     calls: list[dict[str, object]] = []
     without_relay = not node.has_ringbridge
-    while with_status and not node.has_release and node.host.is_on:
+    while with_status and node.host.is_on:
         output = node.run_status(cluster=without_relay)
-        # An earlier release has no `--cluster`.
-        if "Unknown option '--cluster'" in output.errors:
-            break
         kinds = document(output).get("problemKinds", [])
         after = _reading(node, with_controller="pacemaker-busy" in kinds)
         if node.host.is_on:

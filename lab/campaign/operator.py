@@ -119,7 +119,7 @@ class Operator:
             old = [node for node in cluster.healthy if not node.upgraded]
             return [step("upgrade", old[0].number)] if old and len(cluster.healthy) == len(cluster.nodes) else []
         for node in sorted(cluster.nodes.values(), key=lambda node: (not node.excuse, node.number)):
-            if node.relays() and not node.has_release and "next" in (status := self._settled_status(node)):
+            if node.relays() and "next" in (status := self._settled_status(node)):
                 steps = self._interpret(node, status)
                 text = status["nextStep"]
                 cluster.journal.record(

@@ -20,7 +20,6 @@ Argument = str | tuple[str, ...]
 
 PROCEDURE: dict[str, tuple[Argument, ...]] = {
     "upgrade": (NODE,),
-    "upgrade-with-release": (NODE,),
     "rollback": (NODE,),
     "stop-stack": (NODE,),
     "boot-new": (NODE,),
@@ -122,11 +121,6 @@ class Plan:
     def needs_corosync2(self) -> bool:
         """corosync 3 has neither a key nor a second ring over udpu."""
         return self.shape.encrypted or self.shape.rings > 1
-
-    @property
-    def needs_release(self) -> bool:
-        """Whether a node gets an earlier release of Ringbridge."""
-        return any(step.verb == "upgrade-with-release" for step in self.steps)
 
     def __str__(self) -> str:
         return "; ".join([" ".join(["cluster", *self.shape.words()]), *map(str, self.steps)])

@@ -24,17 +24,13 @@ class Procedure:
         """Moves a node to the new system."""
         self._move(node, upgraded=True)
 
-    def upgrade_with_release(self, node: Node) -> None:
-        """Moves a node to the new system, with an earlier release of Ringbridge."""
-        self._move(node, upgraded=True, release=True)
-
     def rollback(self, node: Node) -> None:
         """Moves a node back to the old system."""
         self._move(node, upgraded=False)
 
-    def _move(self, node: Node, upgraded: bool, release: bool = False) -> None:
+    def _move(self, node: Node, upgraded: bool) -> None:
         self.stop_stack(node)
-        self._install(node, upgraded, release)
+        self._install(node, upgraded)
         self.start_stack(node)
 
     def stop_stack(self, node: Node) -> None:
@@ -83,12 +79,11 @@ class Procedure:
             if output.code == 0:
                 return
 
-    def _install(self, node: Node, upgraded: bool, release: bool = False) -> None:
+    def _install(self, node: Node, upgraded: bool) -> None:
         node.want(False)
         if not upgraded and self.cluster.is_upgraded:
             self._reopen(node)
         node.power_off()
-        node.has_release = release
         node.upgraded, node.has_ringbridge = upgraded, upgraded and self.cluster.stack is Stack.RINGBRIDGE
         if not upgraded:
             self.cluster.is_complete = False

@@ -25,16 +25,14 @@ class Installation:
 
     directory: Path
     corosync2: Path | None
-    has_release: bool
-    """Whether a node can run an earlier release of Ringbridge."""
     fingerprint: str
     """Changes whenever the product, the laboratory or the old daemon does, so that a resumed campaign never mixes their results."""
 
-    def system(self, upgraded: bool, old_wire: bool, release: bool = False) -> System:
+    def system(self, upgraded: bool, old_wire: bool) -> System:
         """Debian 12 before the upgrade and Debian 13 after it. Only Debian 12 runs corosync 2, so its wire keeps a node there."""
         prefix = self.corosync2 if old_wire else None
         root = _root("trixie" if upgraded and not prefix else "bookworm")
-        product = self.directory / ("release" if release else "tested")
+        product = self.directory / "tested"
         binds = (product / "program", *([self.corosync2] if self.corosync2 and not prefix else []))
         return System(root, prefix, layers=(self.directory / "layer", product / "layer"), binds=binds)
 
@@ -53,16 +51,6 @@ def named_corosync2() -> Path | None:
     return Path(name).resolve() if name else None
 
 
-def named_release() -> Path | None:
-    """The Debian package of an earlier release that RINGBRIDGE_RELEASE names."""
-    name = os.environ.get("RINGBRIDGE_RELEASE")
-    if name and not Path(name).is_file():
-        raise LaboratoryError(
-            f"RINGBRIDGE_RELEASE is {name}, which is no file: name the Debian package of an earlier release"
-        )
-    return Path(name) if name else None
-
-
 def install(directory: Path, package: Path | None) -> Installation:
     """Fills `directory` from a Debian package of Ringbridge, or else from this checkout and its test build."""
     _check_host()
@@ -70,8 +58,6 @@ def install(directory: Path, package: Path | None) -> Installation:
     for path in ("usr/bin", "usr/sbin", "usr/lib/ocf/resource.d/lab"):
         (layer / path).mkdir(parents=True)
     _install_product(directory / "tested", package)
-    if release := named_release():
-        _install_product(directory / "release", release)
     shutil.copy("/usr/bin/mount", layer / "usr/bin")
     shutil.copy(GUEST / "fence_lab", layer / "usr/sbin")
     for program in ("send-datagrams", "database-client", "noise"):
@@ -81,7 +67,7 @@ def install(directory: Path, package: Path | None) -> Installation:
     must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/delay-exit", GUEST / "delay-exit.c")
     must("cc", "-shared", "-fPIC", "-o", layer / SHIM[1:], REPOSITORY / "lab" / "corosync2.c")
     corosync2 = named_corosync2()
-    return Installation(directory, corosync2, release is not None, _fingerprint(directory, corosync2))
+    return Installation(directory, corosync2, _fingerprint(directory, corosync2))
 
 
 def _install_product(directory: Path, package: Path | None) -> None:
@@ -92,8 +78,7 @@ def _install_product(directory: Path, package: Path | None) -> None:
         unpacked = directory / "package"
         must("dpkg-deb", "--extract", package, unpacked)
         program, units = unpacked / "usr/bin/ringbridge", unpacked
-        # Release 3a82cd2 has its drop-ins among the documentation.
-        drop_ins = unpacked / (DROP_INS if any((unpacked / DROP_INS).glob("*.conf")) else "usr/share/doc/ringbridge")
+        drop_ins = unpacked / DROP_INS
     else:
         program = Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge")
         units = drop_ins = REPOSITORY / "packaging" / "systemd"

@@ -97,8 +97,6 @@ class Node:
         self.upgraded = False
         self.has_ringbridge = False
         """Whether the drop-ins are installed."""
-        self.has_release = False
-        """Whether its Ringbridge is an earlier release, whose `status` is neither judged nor followed."""
         self.is_wanted = False
         """Whether the operator wants its cluster stack to run."""
         self.excuse = Excuse.NONE

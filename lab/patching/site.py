@@ -38,9 +38,9 @@ class WithManager(Installation):
         """`installation`, with another root."""
         return cls(**{field.name: getattr(installation, field.name) for field in fields(installation)}, root=root)
 
-    def system(self, upgraded: bool, old_wire: bool, release: bool = False) -> System:
+    def system(self, upgraded: bool, old_wire: bool) -> System:
         """Debian 13 stays as it is."""
-        system = super().system(upgraded, old_wire, release)
+        system = super().system(upgraded, old_wire)
         return system if upgraded else replace(system, root=self.root)
 
 

@@ -41,11 +41,7 @@ def _lack(case: Case, installation: Installation) -> str | None:
         return "RINGBRIDGE_DAEMON names no corosync 2.4"
     if case.needs_promtool and not PROMTOOL.exists():
         return f"{PROMTOOL} is missing: run `scripts/setup interop`"
-    return (
-        "RINGBRIDGE_RELEASE names no earlier release"
-        if case.plan.needs_release and not installation.has_release
-        else None
-    )
+    return None
 
 
 def _attempt(installation: Installation, keeps: bool, case: Case, _: Stack, directory: Path) -> Result:

@@ -72,13 +72,6 @@ def _strangers_with_an_old_key(stage: Stage) -> None:
     stage.expect_status(3, 0, progress="mixed")
 
 
-def _earlier_release(stage: Stage) -> None:
-    stage.expect_status(3, 0, progress="mixed")
-    stage.play_steadily("kill 3 relay; kill 2 relay")
-    stage.play("upgrade 1; upgrade 2")
-    stage.expect_bypass()
-
-
 RETIRED = "retire-relay 1; retire-relay 2"
 CASES = (
     Case(
@@ -114,5 +107,4 @@ CASES = (
         "cluster nodes=3 token=2000 encrypted; upgrade 3; upgrade 2",
         _strangers_with_an_old_key,
     ),
-    Case("earlier-release", "cluster nodes=3 token=2000; upgrade 3; upgrade-with-release 2", _earlier_release),
 )

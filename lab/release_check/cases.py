@@ -147,7 +147,7 @@ def _kernels() -> Iterator[Case]:
 
 def _relay() -> Iterator[Case]:
     for case in regressions.cases(regressions.CRASHES):
-        needs = COROSYNC2 * case.plan.needs_corosync2 + (Need.RINGBRIDGE_RELEASE,) * case.plan.needs_release
+        needs = COROSYNC2 * case.plan.needs_corosync2
         yield Case(f"regressions/{case.name}", _lab("regressions", PACKAGED, case.name), RELAY, RING_CORES, 15, needs)
     yield Case("regressions/guide", 'scripts/test-guide "$PACKAGE"', RELAY, DRIVEN_CORES, 15)
     # It judges the growth of memory only from 20 minutes on.

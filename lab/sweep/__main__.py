@@ -33,9 +33,6 @@ def _options() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=0, help="chooses the faults of --count")
     parser.add_argument("--data", action="store_true", help="take only the hazards to data")
     parser.add_argument("--sample", type=int, metavar="SEED", help="draw as few hazards and faults as CI has time for")
-    parser.add_argument(
-        "--any-check", action="store_true", help="for an earlier release, whose checks have other names"
-    )
     parser.add_lanes(2, per_core=True)
     parser.add_output()
     options = parser.parse_and_check_lanes()
@@ -68,7 +65,7 @@ def _record(scratch: Path, course: str, names: list[str]) -> None:
 def _sweep(scratch: Path, name: str, options: argparse.Namespace) -> Result:
     selection = Selection(options.faults, options.telling, options.count, options.sample or options.seed)
     with contextlib.closing(Sweep(_lane(scratch), HAZARDS[name])) as sweep:
-        return sweep.conduct(selection, knows_checks=not options.any_check)
+        return sweep.conduct(selection)
 
 
 def _conduct(options: argparse.Namespace, scratch: Path) -> list[Result]:

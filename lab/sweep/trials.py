@@ -106,7 +106,7 @@ class Sweep:
             self._attempt.close()
             self._attempt = None
 
-    def conduct(self, selection: Selection, knows_checks: bool) -> Result:
+    def conduct(self, selection: Selection) -> Result:
         twin = self._begin(is_twin=True)
         if twin.stop is not Stop.REACHED:
             raise LaboratoryError(f"the sound twin does not get past the gate: {twin.run.last_words}")
@@ -115,7 +115,7 @@ class Sweep:
             return Result(opened=["no tool is broken"])
         words = self._hazard.objection
         is_named = words in control.run.last_words if words else self._hazard.check in control.run.objections
-        if knows_checks and not is_named:
+        if not is_named:
             raise LaboratoryError(f"another check objects: {control.run.last_words}")
         observed = control.observed
         faults = _faults(observed)

@@ -13,7 +13,7 @@ def problem(kind, text=""):
 
 def follow(*answers):
     """The steps that the journal records when node2 gives these answers in turn. node1 runs nothing but corosync."""
-    nodes = {number: mock.Mock(number=number, excuse=0, has_release=False) for number in (1, 2)}
+    nodes = {number: mock.Mock(number=number, excuse=0) for number in (1, 2)}
     nodes[1].relays.return_value = []
     nodes[1].runs.side_effect = "corosync".__eq__
     nodes[2].status.side_effect = [(0, {"nextStep": "", **answer}) for answer in answers]

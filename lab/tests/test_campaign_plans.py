@@ -14,12 +14,12 @@ from lab.campaign.reloads import Reloads
 from lab.campaign.shrink import shrink
 from lab.cluster.shape import Shape
 
-PLANS = [draw(seed, has_corosync2=True, has_release=True) for seed in range(1000)]
+PLANS = [draw(seed, has_corosync2=True) for seed in range(1000)]
 
 
 class DrawingTests(unittest.TestCase):
     def test_a_seed_always_gives_the_same_plan(self):
-        self.assertEqual([draw(seed, has_corosync2=True, has_release=True) for seed in range(50)], PLANS[:50])
+        self.assertEqual([draw(seed, has_corosync2=True) for seed in range(50)], PLANS[:50])
         self.assertGreater(len(set(PLANS)), 990)
 
     def test_every_step_and_shape_is_drawn(self):
@@ -34,7 +34,7 @@ class DrawingTests(unittest.TestCase):
     def test_corosync_3_gets_neither_key_nor_second_ring_over_udpu(self):
         for seed in range(200):
             plan = draw(seed, has_corosync2=False)
-            self.assertEqual((plan.shape.rings, plan.shape.encrypted, plan.needs_release), (1, False, False))
+            self.assertEqual((plan.shape.rings, plan.shape.encrypted), (1, False))
             self.assertEqual(parse(str(plan)), plan)
 
     def test_every_step_has_one_implementation(self):

@@ -389,7 +389,6 @@ class Reading(unittest.TestCase):
         self.assertEqual(self.causes(cause="config-mismatch", setting="key"), {"config-mismatch:key"})
         both = self.causes(cause="undecided", candidates=["mtu", "config-mismatch"], settings=["port"])
         self.assertEqual(both, {"mtu", "config-mismatch:port"})
-        self.assertEqual(self.causes(), {"daemon-died"})
 
     def test_other_output_is_an_error(self):
         for text in ("", "[]", '{"findings": [{}]}', '{"findings": [1]}'):

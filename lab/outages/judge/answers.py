@@ -11,32 +11,6 @@ TIMEOUT = 300
 SERVICE = "writer"
 SETTINGS = ("key", "cipher", "hash", "crypto", "transport", "version", "port", "config_version", "nodelist", "timeouts")
 
-RELEASED_KINDS = {
-    "node-paused": "node-paused",
-    "node-restarted": "host-down daemon-died",
-    "daemon-ended": "daemon-died",
-    "node-cut-off": "node-isolated",
-    "one-way-link": "one-way",
-    "node-lost": "host-down node-isolated node-paused daemon-died",
-    "node-left": "planned-leave",
-    "token-held": "node-paused",
-    "token-lost": "packet-loss",
-    "messages-lost": "packet-loss",
-    "large-packets-lost": "mtu",
-    "packets-too-big": "mtu",
-    "multicast-lost": "multicast-blocked",
-    "link-down": "link-down",
-    "firewall-closed": "firewall-reject",
-    "packets-refused": "firewall-reject",
-    "nobody-listens": "daemon-died config-mismatch:port",
-    "host-unreachable": "host-down node-isolated",
-    "separate-rings": "multicast-blocked config-mismatch:key",
-    "duplicate-node-id": "duplicate-node-id",
-    "encrypted": "recording",
-    "no-cluster": "recording",
-}
-"""The causes that the kinds of release 3a82cd2 stand for, by their wording. Its findings have no `cause`."""
-
 
 class AnalysisError(Exception):
     """The program gave no usable answer."""
@@ -58,26 +32,12 @@ class Finding:
     """The nodes on which the service is said to have started."""
     is_service_down: bool = False
     """Whether the service is said to have stayed down."""
-    names_witnesses: bool = False
-    """Whether `nodes` and `addresses` are all that the summary mentions, and not just those at fault."""
     names: frozenset[str] = frozenset()
     restart_names: frozenset[str] = frozenset()
     """Logs without a membership show no node IDs. These then stand for `nodes` and `restarts`."""
 
 
-def _released(finding: dict[str, Any]) -> Finding:
-    summary = finding["summary"]
-    causes = "node-overloaded" if "is overloaded" in summary else RELEASED_KINDS.get(finding["kind"], finding["kind"])
-    nodes = frozenset(map(int, re.findall(r"node (\d+)", summary)))
-    addresses = frozenset(re.findall(r"\d+\.\d+\.\d+\.\d+|[\da-f:]+::[\da-f]+", summary))
-    return Finding(
-        finding["severity"], frozenset(causes.split()), nodes, addresses, summary=summary, names_witnesses=True
-    )
-
-
 def _finding(finding: dict[str, Any]) -> Finding:
-    if "cause" not in finding:
-        return _released(finding)
     causes = set(finding["candidates"] if finding["cause"] == "undecided" else [finding["cause"]])
     if "config-mismatch" in causes:
         settings = [finding["setting"]] if "setting" in finding else finding.get("settings") or SETTINGS

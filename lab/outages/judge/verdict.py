@@ -139,8 +139,6 @@ def has_right_nodes(finding: Finding, truth: Truth, source: str) -> bool:
     if not blamed:
         is_anonymous = source == "logs" and cause in ANONYMOUS_IN_LOGS and not truth.logged("[KNET  ] link:")
         return is_anonymous or (is_pair and cause in ON_A_PATH)
-    if finding.names_witnesses:
-        return bool(blamed & (truth.nodes if is_pair and cause in MUTUAL else truth.strangers | truth.victims))
     if cause == "second-cluster":
         # The other cluster has node IDs of its own, which may be those of this one.
         return {truth.hosts.get(address, 0) for address in finding.addresses} <= truth.strangers
