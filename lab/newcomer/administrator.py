@@ -7,9 +7,11 @@ from typing import Any
 
 from lab.conversion.simulation import require
 from lab.machines.images import NEW_RELEASE
+from lab.newcomer.container import Container
 from lab.newcomer.site import DOMAIN, NODES, PROGRAM, CmanSite, Site
 
 PLAN = "move"
+_OLD_PROGRAMS = "--old-programs-may-open-data"
 Event = dict[str, Any]
 
 
@@ -39,9 +41,13 @@ def events(text: str) -> list[Event]:
     return [json.loads(line) for line in text.splitlines() if line.startswith('{"')]
 
 
-def plan(site: Site) -> None:
+def plan(site: CmanSite) -> None:
     order = ",".join(f"{name}.{DOMAIN}" for name in reversed(NODES))
     options = f"--release {NEW_RELEASE} --order {order} --program {PROGRAM}/launch"
+    options += "".join(f" --accept {waiver}" for waiver in site.waivers)
+    # An earlier release, which may run as the control, does not ask.
+    if _OLD_PROGRAMS in site.workstation.run("ringbridge upgrade plan --help"):
+        options += f" {_OLD_PROGRAMS} yes"
     succeed(site, f"ringbridge upgrade plan --ssh root@{NODES[0]} {options} --output {PLAN}")
 
 
@@ -52,12 +58,31 @@ def prepare(site: Site, name: str) -> None:
     succeed(site, f"ssh {unknown} root@{name} sh preparation/prepare.sh")
 
 
-def apply(site: CmanSite, outcome: str, options: str = "") -> None:
-    """Reinstalls each node that the driver waits for. Nothing gets a second attempt."""
-    result = upgrade(site, f"apply {options}")
+def waiting_node(site: Site, result: Event) -> Container:
+    return site.nodes[result["node"].partition(".")[0]]
+
+
+def expect(result: Event, outcome: str, command: str) -> None:
+    require(result["outcome"] == outcome, f"`{command}` ends with {json.dumps(result, indent=1)}")
+
+
+def carry_on(site: CmanSite, command: str, result: Event) -> Event:
+    """Changes the system of each node that the driver waits for, and repeats the command that has had this result."""
     while result["outcome"] == "waiting":
-        name = result["node"].partition(".")[0]
-        site.reinstall(site.nodes[name])
-        prepare(site, name)
-        result = upgrade(site, f"apply {options} --system-done")
-    require(result["outcome"] == outcome, f"`apply {options}` ends with {json.dumps(result, indent=1)}")
+        node = waiting_node(site, result)
+        if command.startswith("rollback"):
+            site.restore(node)
+        else:
+            site.reinstall(node)
+            prepare(site, node.name)
+        result = upgrade(site, f"{command} --system-done")
+    return result
+
+
+def complete(site: CmanSite, command: str, outcome: str) -> None:
+    """Nothing gets a second attempt."""
+    expect(carry_on(site, command, upgrade(site, command)), outcome, command)
+
+
+def apply(site: CmanSite, outcome: str, options: str = "") -> None:
+    complete(site, f"apply {options}", outcome)

@@ -27,6 +27,7 @@ class Container:
         self.root = self.host.disk / "root"
         self.attached: dict[str, Path] = {}
         """The directories and disks of this machine, by their paths in the container."""
+        self.has_wwids = True
         self._init: subprocess.Popen[bytes] | None = None
 
     @property
@@ -55,10 +56,11 @@ class Container:
         self._init = None
         self.host.boot(System(binds=(self.root, GUEST, *filter(Path.is_dir, self.attached.values()))))
         pairs = [f"{source}={path}" for path, source in self.attached.items()]
+        boot = ("env", f"WWIDS={'yes' if self.has_wwids else 'no'}", GUEST / "boot")
         with (self.host.disk / "console.log").open("a") as console:
             # With its own session, it outlives an interrupted run for long enough to remove its control group.
             self._init = subprocess.Popen(
-                [*IN_CONTROL_GROUP, *self.host.enter, *CONFINED, GUEST / "boot", self.root, *pairs],
+                [*IN_CONTROL_GROUP, *self.host.enter, *CONFINED, *boot, self.root, *pairs],
                 stdin=subprocess.DEVNULL,
                 stdout=console,
                 stderr=console,

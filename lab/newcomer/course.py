@@ -28,15 +28,15 @@ def complete(site: CmanSite) -> None:
     require(administrator.upgrade(site, "finish")["outcome"] == "finished", "`finish` fails")
 
 
+def has_rejoined(node: Container) -> bool:
+    return node.attempt("crmadmin --quiet --status $(crm_node --name) 2>&1 | grep -E 'S_(NOT_DC|IDLE)'").code == 0
+
+
 def cut_power(site: Site, node: Container) -> None:
     """The other nodes fence it, which switches it on again."""
     start = time.time()
     node.host.power_off()
-
-    def has_rejoined() -> bool:
-        return node.attempt("crmadmin --quiet --status $(crm_node --name) 2>&1 | grep -E 'S_(NOT_DC|IDLE)'").code == 0
-
-    require(wait_until(has_rejoined, RECOVERY_TIME, period=5), f"{node.name} does not return")
+    require(wait_until(lambda: has_rejoined(node), RECOVERY_TIME, period=5), f"{node.name} does not return")
     node.run("crm_resource --wait")
     check_clients(site, f"the power cut of {node.name}", start)
     require("<failure " not in node.run("crm_mon --output-as xml"), "a resource has failed")

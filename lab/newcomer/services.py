@@ -25,6 +25,10 @@ ALL = (
     Service("people", "10.77.0.106", "/dev/sdf", "/srv/people", '<openldap name="people" shutdown_wait="10"/>'),
     Service("carts", "10.77.0.107", "/dev/sdg", "/srv/carts", '<script name="carts" file="/etc/init.d/carts"/>'),
 )
+TILL = Service("till", "10.77.0.108", "/dev/sdb", "/srv/till", '<script name="till" file="/etc/init.d/till"/>')
+"""It writes each number to its shared disk, and to a local file."""
+SAFE = Service("safe", "10.77.0.109", "/dev/sdc", "/srv/safe", '<script name="safe" file="/etc/init.d/safe"/>')
+"""It has no local data."""
 DEPENDS = {"orders": "db"}
 _ELEMENT = """\t\t<service domain="db-nodes" name="{name}" recovery="relocate">
 \t\t\t<fs device="{device}" force_unmount="on" fstype="ext4" mountpoint="{mountpoint}" name="{name}"/>

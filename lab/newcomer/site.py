@@ -23,9 +23,9 @@ NODES = ("oak", "elm", "ash")
 DOMAIN = "shop.example"
 PROGRAM = "/usr/local/lib/lab"
 RECOVERY_TIME = 300
+SHOP_FILES = GUEST.with_name("shop")
 _WORKSTATION = 10
 """The last byte of its address. Those of the nodes' IPMI controllers follow."""
-_DISK_SIZE = "1G"
 _AGENTS = ("mysql", "samba", "postgres-8", "apache", "openldap")
 
 
@@ -41,8 +41,8 @@ def install_debian(node: Container, system: Path) -> None:
         (node.root / "etc/systemd/system" / unit).symlink_to("/dev/null")
 
 
-def install_bare(node: Container) -> None:
-    install_debian(node, systems.bare())
+def install_with_packages(node: Container, system: Path) -> None:
+    install_debian(node, system)
     node.write("/etc/apt/sources.list", "deb [trusted=yes] file:/media/packages ./\n")
     node.attached["/media/packages"] = systems.packages()
 
@@ -90,7 +90,7 @@ class Site(contextlib.ExitStack):
         def silent() -> list[str]:
             return [name for name in names if max(self.acknowledged(name).values(), default=0) < start]
 
-        wait_until(lambda: not silent(), seconds, period=2)
+        wait_until(lambda: not silent(), seconds, period=0.5)
         return silent()
 
     def _boot_nodes(self) -> None:
@@ -127,9 +127,13 @@ class Site(contextlib.ExitStack):
 class CmanSite(Site):
     """Three nodes with RHEL 6's daemons and shared disks."""
 
-    def __init__(self, directory: Path, services: Sequence[Service], program: Path) -> None:
+    _DISK_SIZE = "1G"
+
+    def __init__(self, directory: Path, services: Sequence[Service], program: Path, waivers: Sequence[str]) -> None:
         super().__init__(directory, NODES, services)
         self.program = program
+        self.waivers = waivers
+        """What the administrator passes to `plan` with --accept."""
 
     def start(self, daemons: Path, agents: Path) -> None:
         """Installs and starts the old cluster, and returns once it serves all clients."""
@@ -149,24 +153,37 @@ class CmanSite(Site):
         self._start_clients()
 
     def reinstall(self, node: Container) -> None:
-        install_bare(node)
+        install_with_packages(node, self._new_system())
         install_program(node, self.program)
         self._boot(node)
+
+    def restore(self, node: Container) -> None:
+        raise LaboratoryError(f"this site has no backup of {node.name}")
+
+    def _old_system(self) -> Path:
+        return systems.old()
+
+    def _new_system(self) -> Path:
+        return systems.bare()
+
+    def _install_applications(self, suite: Path, agents: Path) -> None:
+        # rgmanager runs every agent whenever cluster.conf changes.
+        used = [file for name in _AGENTS for file in agents.glob(f"{name}.*")]
+        must("cp", "--recursive", *used, agents / "utils", suite / "usr/share/cluster")
+        shutil.copytree(SHOP_FILES, self.workstation.root / "tmp/shop")
+        self.workstation.run("/media/guest/install-shop")
 
     def _install_old(self, daemons: Path, agents: Path) -> None:
         """The nodes are copies of the workstation."""
         desk = self.workstation
-        desk.install(systems.old(), desk.name)
+        desk.install(self._old_system(), desk.name)
         suite = desk.root / "tmp/rhel6"
         must("cp", "--archive", daemons, suite)
-        # rgmanager runs every agent whenever cluster.conf changes.
-        used = [file for name in _AGENTS for file in agents.glob(f"{name}.*")]
-        must("cp", "--recursive", *used, agents / "utils", suite / "usr/share/cluster")
         shutil.copytree(GUEST.with_name("stand-ins"), suite, dirs_exist_ok=True)
         shutil.copy(CHKCONFIG, suite / "usr/sbin")
         shutil.copy(suite / "usr/sbin/init", desk.root / "usr/sbin")
-        shutil.copytree(GUEST.with_name("shop"), desk.root / "tmp/shop")
         desk.boot()
+        self._install_applications(suite, agents)
         desk.run("/media/guest/install-old")
         configuration = desk.root / "etc/cluster/cluster.conf"
         configuration.write_text(extended(configuration.read_text(), self.services))
@@ -175,10 +192,13 @@ class CmanSite(Site):
         desk.run(f"ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; ln -s {PROGRAM}/ringbridge /usr/local/bin")
         install_program(desk, self.program)
 
+    def _disk(self, service: Service) -> Path:
+        return self.directory / f"{service.name}.disk"
+
     def _attach_disk(self, service: Service) -> None:
         """Each node has a loop device of its own, so that it sees no other node's mount."""
-        disk = self.directory / f"{service.name}.disk"
-        must("truncate", "--size", _DISK_SIZE, disk)
+        disk = self._disk(service)
+        must("truncate", "--size", self._DISK_SIZE, disk)
         for node in self.nodes.values():
             if (output := run(["losetup", "--find", "--show", str(disk)])).code:
                 raise LaboratoryError(f"no loop device: {output.errors}")

@@ -19,9 +19,19 @@ OLD = (
     *("iputils-ping", "iputils-arping", "libxml2-utils", "xsltproc", "libnss3", "fence-agents", "ipmitool", "netbase"),
     *("python3-pymysql", "python3-psycopg2", "python3-smbc", "python3-ldap3", "python3-redis", "python3-pyghmi"),
 )
+SMALL = (
+    *("openssh-server", "iproute2", "procps", "psmisc", "lsof", "gawk", "e2fsprogs", "ethtool", "busybox", "mount"),
+    *("iputils-ping", "iputils-arping", "libxml2-utils", "xsltproc", "libnss3", "fence-agents", "ipmitool", "netbase"),
+    *("libslang2", "python3-pyghmi"),
+)
 BARE = (
     *("systemd-sysv", "dbus", "openssh-server", "iproute2", "procps", "nftables", "e2fsprogs", "netbase", "locales"),
     "kmod",
+)
+EQUIPPED = (
+    *BARE,
+    *("corosync", "pacemaker", "pacemaker-cli-utils", "resource-agents", "fence-agents-ipmilan", "ipmitool", "python3"),
+    *("gawk", "psmisc", "iputils-arping", "libxml2-utils", "strace"),
 )
 OFFERED = (
     *SERVERS,
@@ -59,6 +69,21 @@ dpkg-scanpackages . > Packages
 def old() -> Path:
     """Debian 12 with the applications and their clients, and without systemd."""
     return _cached("old", OLD, lambda target: _bootstrap(OLD_SUITE, OLD, target))
+
+
+def small() -> Path:
+    """`old` without the applications."""
+    return _cached("small", SMALL, lambda target: _bootstrap(OLD_SUITE, SMALL, target))
+
+
+def equipped() -> Path:
+    """`bare` with the packages of the cluster stack, whose installation would take most of a short run."""
+
+    def build(target: Path) -> None:
+        _bootstrap(NEW_SUITE, EQUIPPED, target)
+        must("chroot", target, "systemctl", "disable", "corosync", "pacemaker")
+
+    return _cached("equipped", EQUIPPED, build)
 
 
 def bare() -> Path:
