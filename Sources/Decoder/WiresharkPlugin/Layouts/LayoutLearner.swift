@@ -210,10 +210,10 @@ final class LayoutLearner {
                 choices.accepted[number] == nil
             else { return }
             // This range includes the sizes of messages.
+            var chosen = choices.values
             let values = (0...min(base.variables[number].greatest, 4096)).filter { value in
-                var values = choices.values
-                values[number] = value
-                return !self.run(walk, ProbeRun(chosen: values)).refuses(number)
+                chosen[number] = value
+                return !self.run(walk, ProbeRun(chosen: chosen)).refuses(number)
             }
             guard !values.isEmpty else { return }
             choices.accepted[number] = values
@@ -267,9 +267,9 @@ final class LayoutLearner {
         _ choices: Choices
     ) -> ValueClass {
         var found = ValueClass(values: [value], signature: [])
+        var values = choices.values
+        values[number] = value
         for fill in fills {
-            var values = choices.values
-            values[number] = value
             var run = self.run(walk, ProbeRun(chosen: values, fill: fill))
             if run.refuses(number), run.count > number + 1,
                 let other = retriedWalk(number, values, fill, variable, walk, choices)

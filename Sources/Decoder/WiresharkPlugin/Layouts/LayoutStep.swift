@@ -94,9 +94,14 @@ enum FieldStyle: Hashable {
         case .labelled(let label):
             // No supported protocol names greater values.
             let last: UInt64 = width == 1 ? 0xFF : 0xFFF
-            self = .labels(
-                (0...last).compactMap { value in label(value).map { Label(value: value, text: $0.description) } }
-            )
+            var labels: [Label] = []
+            // Without the optimiser, iterating over a range costs many times as much as the calls.
+            var value: UInt64 = 0
+            while value <= last {
+                if let text = label(value) { labels.append(Label(value: value, text: text.description)) }
+                value += 1
+            }
+            self = .labels(labels)
         }
     }
 

@@ -131,7 +131,7 @@ final class ProbeRun {
         stepCount += 1
         shape.mix(kind)
         shape.mix(name)
-        self.lengths += lengths
+        if !lengths.isEmpty { self.lengths += lengths }
         if isWritten { steps.append(step()) }
     }
 }
