@@ -155,6 +155,10 @@ struct CmanVisit {
         guard state.journal.stoppedNodes.contains(node.name) else { return [] }
         let isChanged = state.progress.changedSystems.contains(node.name)
         var steps = (isChanged ? [systemStep(.restoreSystem, .restoreSystem)] : []) + [boot]
+        for var proof in isChanged ? state.provingDisks(as: .proveNode, for: node) : [] {
+            proof.actions.append(.wait(gate(.cman, [.disksProvedForRgmanager])))
+            steps.append(visit.repeated(proof))
+        }
         var addition = publishing(Step(.addNode, gates: [gate(.cman, [.cmanAnswers])]), stopped: [node])
         // After an interrupted stop it may still be a member, and its ccsd would hand the former version back.
         if !isChanged, state.restartsCCSD {
@@ -172,9 +176,7 @@ struct CmanVisit {
         steps.append(visit.repeated(Step(.startCman, actions: storage.before + start + storage.after)))
         if isCutover { steps.append(publishing(Step(.publish), returning: [node])) }
         if own.scripts.contains(.rgmanager) {
-            let proof = isChanged ? state.provingDisks(as: .proveNode, for: node).map(visit.repeated) : []
-            let gates = proof.isEmpty ? [] : [gate(.cman, [.disksProvedForRgmanager])]
-            steps += proof + [visit.repeated(Step(.startRgmanager, gates: gates, actions: shell(.start([.rgmanager]))))]
+            steps.append(visit.repeated(Step(.startRgmanager, actions: shell(.start([.rgmanager])))))
         }
         return steps + [Step(.enable, actions: shell(.enableAtBoot(own.enabledAtBoot)))]
     }

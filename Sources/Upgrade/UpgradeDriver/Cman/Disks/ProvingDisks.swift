@@ -126,17 +126,20 @@ extension CmanMethod {
         }
     }
 
-    /// Each is set again, because a killed driver may have journalled one that it did not set.
+    /// Each is set again, because a killed driver may have journalled one that it did not set. A failure only stops a
+    /// node from joining, because a broken Pacemaker may be the reason for a rollback.
     private func enforceBans(on snapshot: ClusterSnapshot) throws {
         let due = state.dueBans
         let lifted = state.journal.disks.bans.filter { !due.contains($0) }
-        guard !due.isEmpty || !lifted.isEmpty else { return }
-        // A node that joins must not do so without them.
-        let node = try driver.require { try snapshot.cibNode(besides: nil) }
+        guard !due.isEmpty || !lifted.isEmpty && !state.newNodes.isEmpty else { return }
         try remember { $0.bans = due + lifted }
-        for ban in due { try driver.send(.set(CIBChange(ban, "-INFINITY")), to: [node]) }
-        for ban in lifted { try driver.send(.set(CIBChange(ban, nil)), to: [node]) }
-        if !lifted.isEmpty { try remember { $0.bans = due } }
+        let changes = due.map { CIBChange($0, "-INFINITY") } + lifted.map { CIBChange($0, nil) }
+        let node = try? snapshot.cibNode(besides: nil)
+        let faults = node.map { node in changes.flatMap { site.make(.set($0), on: [node]) } } ?? [snapshot.noDC]
+        guard let fault = faults.first else { return try remember { $0.bans = due } }
+        let isJoining = driver.currentStep?.step == .proveNode && progress.visit?.purpose == .upgrade
+        if isJoining { throw driver.failure(at: nil, state.visited, faults.distinct) }
+        notice("the constraints for unproved disks could not be changed (\(fault.sentence))", on: nil)
     }
 
     private func remember(_ fill: (inout JournalEntry) -> Void) throws {

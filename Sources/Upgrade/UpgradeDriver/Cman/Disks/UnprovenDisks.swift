@@ -56,6 +56,8 @@ extension DiskComparison {
                 continue
             }
             guard case let readers = readers(in: byNode), !readers.isEmpty else { continue }
+            let byWWID = readers.filter { disks.state.journal.disks[subject, on: $0]?.suffices != true }
+            verdicts.proofs += byWWID.compactMap { proof(.proved, of: byNode[$0], on: $0) }
             verdicts.notCompared.removeAll { $0.hasPrefix("not compared: \(subject),") }
             verdicts.confirmed.append("an earlier proof or the WWID shows \(subject) on \(Phrase.list(readers))")
         }
