@@ -5,6 +5,10 @@ import os
 import re
 import sys
 
+MYPY = False
+if MYPY:
+    from typing import Any  # noqa: F401
+
 TEXT_LIMIT = 1 << 20
 PASSWORD_FILE_LIMIT = 1 << 24
 BLOCK = 1 << 16
@@ -100,13 +104,18 @@ def printable(text):
     return is_printable(text) and text or re.sub("[^ -~]", "?", text)
 
 
+def hashing(algorithm):
+    # type: (str) -> Any
+    try:
+        return __import__("hashlib").new(algorithm)
+    except ImportError:
+        return __import__({"sha1": "sha"}.get(algorithm, algorithm)).new()
+
+
 def digest(path, algorithm="sha1"):
     # type: (str, str) -> str
     """Of a file's content."""
-    try:
-        state = __import__("hashlib").new(algorithm)
-    except ImportError:
-        state = __import__({"sha1": "sha"}.get(algorithm, algorithm)).new()
+    state = hashing(algorithm)
     file = open(path, "rb")
     block = file.read(BLOCK)
     while block:

@@ -7,16 +7,25 @@ import re
 import signal
 import stat
 import sys
+import time
 import zlib
 
 from node_text import digest, encode, names_in, read, say, sections
-from path_kinds import COMMON, DISPOSABLE
+from path_kinds import COMMON, DISPOSABLE, HOLDING
 
 FOREIGN_TYPES = re.compile("nfs|cifs|smb|gfs|ocfs|fuse\\.|autofs")
 # GNU tar's status if a file has changed while it was read.
 TAR_SAW_CHANGE = 1
-# A service may remove a file meanwhile. The survey has read each, and fails if it cannot.
-TAR = "tar -C / --ignore-failed-read --no-recursion --null -T - -cf -"
+# A service may remove a file meanwhile, but any other file that tar cannot read is a failure.
+TAR = """exec 3>&1
+errors=$(LC_ALL=C tar -C / --ignore-failed-read --no-recursion --null -T - -cf - 2>&1 >&3)
+status=$?
+printf '%s\\n' "$errors" | grep -E ': (Cannot |Read error)' | grep -v ': No such file or directory$' >&2 && exit 2
+[ $status -le 1 ] || printf '%s\\n' "$errors" >&2
+exit $status"""
+UNLIMITED = 1 << 30
+# The version of a larger tree comes from its files' times, so that a survey does not read it.
+LARGEST_READ = 256 << 20
 OWNERS = {}  # type: dict[tuple[int, int], list[str]]
 
 
@@ -49,7 +58,7 @@ def walk(top, skipped, limit):
             continue
         found.append((path, status))
         if stat.S_ISDIR(status.st_mode) and len(paths) <= limit:
-            below = [path + "/" + name for name in names_in(path)]
+            below = [path + "/" + name for name in names_in(path) if name != HOLDING]
             paths += [each for each in below if each not in skipped][: limit + 1 - len(paths)]
     return found
 
@@ -87,10 +96,15 @@ def version(entries):
     # type: (list[tuple[str, os.stat_result]]) -> str
     """Equal on two nodes if the files have the same names, modes, owners and contents."""
     lines = []
+    is_large = size(entries) > LARGEST_READ
     for path, status in entries:
         lines.append("%s %o %s" % (path, status.st_mode, ":".join(owner(status))))
         try:
-            if stat.S_ISREG(status.st_mode):
+            if stat.S_ISREG(status.st_mode) and is_large:
+                # A file that has just changed may change again without a new time.
+                moment = time.time() - status.st_ctime < 2 and time.time()
+                lines.append("%d %r %r" % (status.st_size, status.st_ctime, moment))
+            elif stat.S_ISREG(status.st_mode):
                 lines.append(digest(path))
             elif stat.S_ISLNK(status.st_mode):
                 lines.append(os.readlink(path))
@@ -110,11 +124,14 @@ def main(arguments):
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     pipe = os.popen(TAR, "w")
     packed = {}
+    limit = "whole" in request and UNLIMITED or int(request["entries"][0])
     for tree in request["tree"]:
-        for path, _ in worth_saving(walk(tree, skipped, int(request["entries"][0]))):
+        for path, _ in worth_saving(walk(tree, skipped, limit)):
             if path not in packed:
                 packed[path] = True
-                getattr(pipe, "buffer", pipe).write(encode(".%s\0" % path))
+                # An old tar takes a backslash for an escape. Each tar ignores the spelling that it does not find.
+                for name in dict.fromkeys([path, path.replace("\\", "\\\\")]):
+                    getattr(pipe, "buffer", pipe).write(encode(".%s\0" % name))
     status = pipe.close()
     if status and status != TAR_SAW_CHANGE << 8:
         sys.exit("tar has failed")

@@ -11,6 +11,9 @@ from old_files import walk
 from old_packages import BASE, Packages  # noqa: F401
 from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, INIT_FUNCTIONS, RUNTIME, SYSTEM, ancestors, is_within, own_tree
 
+# Python 2.3 has no imports in parentheses.
+from path_kinds import SETTINGS  # isort: skip
+
 SCAN_LIMIT = 1000
 PATH_LIMIT = 20000
 LINK_LIMIT = 20
@@ -27,7 +30,16 @@ OTHER_COMMAND = re.compile(r"""(?:\[|(?:system|open|exec)\()\s*["']([\w.-]+)["' 
 RELATIVE_INCLUDE = re.compile(r"""(?im)^[ \t]*!?include\w*[ \t=]+["']?(\w[^\s"';]*)""")
 IMPORT = re.compile(r"(?m)^[ \t]*(?:import|from|use|require) +([\w:, ]+)")
 LOCALE = re.compile(r"\b[a-z]{2,3}_[A-Z]{2}\.(?:UTF|utf|ISO|iso|EUC|euc)[\w-]+")
-SETTINGS = re.compile(r".*(/(etc|conf|config)/|\.(conf|cnf|cf|cfg|ini|env|properties|ora|ya?ml|sh)$)")
+
+
+def may_become_data(path):
+    # type: (str) -> bool
+    parent = os.path.dirname(path)
+    if os.path.exists(path) or not os.path.isdir(parent) or not is_printable(path) or re.search(r"[$*?%]|log$", path):
+        return False
+    if [kind for kind in (RUNTIME, DISPOSABLE, DISTRIBUTION, SETTINGS) if kind.match(path)]:
+        return False
+    return not COMMON.match(parent) or parent in ("/srv", "/var/lib", "/var/local", "/var/spool")
 
 
 class Needs:
@@ -43,6 +55,8 @@ class Needs:
         # Directories and files that are needed without their content.
         self.places = {}  # type: dict[str, bool]
         self.state = []  # type: list[str]
+        # The paths at which its files say that it may create data.
+        self.expected = {}  # type: dict[str, None]
         self.inputs = []  # type: list[str]
         # By package, whether it has a daemon of the service.
         self.used = {}  # type: dict[str, bool]
@@ -141,6 +155,8 @@ class Needs:
                 self.programs[os.path.normpath(given)] = True
         elif RUNTIME.match(path) or DISPOSABLE.match(path) or not (os.path.isfile(path) or os.path.isdir(path)):
             self.place(path)
+            if path in self.named_by and may_become_data(path):
+                self.expected[path] = None
         else:
             self.keep(path, is_own, is_program)
 
@@ -254,7 +270,7 @@ class Needs:
         if re.search(r"(log|\.out|\.err)$", path):
             self.place(path)
         else:
-            self.name(path)
+            self.name(path, True)
             self.state.append(path)
 
     def follow(self):

@@ -7,22 +7,24 @@ import os
 import re
 import stat
 import sys
+import time
 
 from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, names_in, ordered, read, sections
 
 # Python 2.3 has no imports in parentheses.
 from node_text import expanded, mentions, secrets_in  # isort: skip
 from old_accounts import owners_of
-from old_files import foreign_mounts, loose_mounts, owner, size, version, walk, worth_saving
+from old_files import UNLIMITED, foreign_mounts, loose_mounts, owner, size, version, walk, worth_saving
 from old_needs import Needs
 from old_packages import Packages
 from old_processes import Processes
 from old_related import FILE_LIMIT, Related
 from old_unsaved import Unsaved, unmounted_data
-from path_kinds import DISTRIBUTION, PASSWORDS, ancestors, is_within, own_tree
+from path_kinds import DISTRIBUTION, PASSWORDS, SETTINGS, ancestors, is_within, own_tree
 
 SECRETS_PER_FILE = 16
 FACT_LIMIT = 2000
+EXPECTED_LIMIT = 200
 # How many entries of a shared file system are looked at.
 SAMPLE = 20000
 
@@ -41,6 +43,16 @@ def is_default(path, packages):
     return is_within(path, ["/etc", "/var"]) and packages.is_stock(path)
 
 
+def may_be_data(path, status):
+    # type: (str, os.stat_result) -> bool
+    """Whether it is more than a setting or a program. A directory may get data at any time."""
+    if PASSWORDS.match(path) and stat.S_ISREG(status.st_mode):
+        return True
+    if stat.S_ISDIR(status.st_mode):
+        return not (SETTINGS.match(path + "/") or DISTRIBUTION.match(path))
+    return not (SETTINGS.match(path) or DISTRIBUTION.match(path) or status.st_mode & stat.S_IXUSR)
+
+
 class Survey:
     def __init__(self, request):
         # type: (dict[str, list[str]]) -> None
@@ -54,6 +66,7 @@ class Survey:
         self.saved = {}  # type: dict[str, list[tuple[str, os.stat_result]]]
         self.counted = {}  # type: dict[str, bool]
         self.left_out = {}  # type: dict[str, str]
+        self.missing = []  # type: list[str]
         self.related = Related(self.packages, self.shared + self.foreign + self.loose, self.entries_left)
 
     def real(self, path):
@@ -62,7 +75,7 @@ class Survey:
 
     def trim_etc(self):
         # type: () -> list[str]
-        """The largest files, without which /etc fits. It has a limit of its own."""
+        """The largest files, without which /etc fits. Only /etc has a limit."""
         entries = walk("/etc", self.shared + self.foreign, self.entries_left)
         if len(entries) > self.entries_left:
             self.left_out["/etc"] = "has too many files, so the deepest are missing"
@@ -116,29 +129,18 @@ class Survey:
 
     def choose(self, trees):
         # type: (list[str]) -> None
-        """The smallest come first, so that no large tree takes the room of a configuration file."""
         for path in self.loose:
             self.left_out[path] = "is mounted, but not by /etc/fstab, and so may be shared"
-        trees = [tree for tree in trees if not is_within(tree, self.loose)]
-        skipped = self.shared + self.foreign + self.loose
-        limit = self.entries_left
-        by_size = [(size(worth_saving(walk(tree, skipped, limit))), tree) for tree in trees]
-        by_size.sort()
-        for _, tree in by_size:
-            found = walk(tree, skipped, limit)
-            entries = worth_saving(found)
-            further = [entry for entry in entries if entry[0] not in self.counted]
-            if not is_printable(tree):
-                self.left_out[tree] = "has a control character or no UTF-8 in its name"
-            elif len(found) > limit or len(further) > self.entries_left or size(further) > self.bytes_left:
-                self.left_out[tree] = "exceeds the limit"
-            elif entries:
+        for tree in [tree for tree in trees if not is_within(tree, self.loose)]:
+            entries = worth_saving(walk(tree, self.shared + self.foreign + self.loose, UNLIMITED))
+            if not entries:
+                continue
+            if is_printable(tree):
                 self.saved[tree] = entries
-                for path in [path for path, _ in further if "\\" in path]:
-                    self.left_out[path] = "has a backslash in its name, so an old tar may have skipped it"
-                self.entries_left -= len(further)
-                self.bytes_left -= size(further)
-                self.counted.update(dict([(path, True) for path, _ in further]))
+                self.counted.update(dict([(path, True) for path, _ in entries]))
+            elif not [above for above in ancestors(tree) if above in self.saved]:
+                self.left_out[tree] = "has a control character or no UTF-8 in its name"
+                self.missing.append(tree)
 
     def describe(self, service, needs):
         # type: (dict[str, list[str]], Needs) -> dict[str, object]
@@ -150,6 +152,7 @@ class Survey:
         for path in needs.state:
             state.update(dict.fromkeys(ancestors(path)))
         trees = []
+        has_data = False
         requirements = self.requirements(service, needs)
         for tree in ordered(list(needs.trees)):
             if tree not in self.saved:
@@ -157,6 +160,7 @@ class Survey:
             elif not is_in_tree(os.path.dirname(tree)):
                 entries = self.saved[tree]
                 trees.append({"path": tree, "version": version(entries), "isState": tree in state})
+                has_data = has_data or bool([path for path, status in entries if may_be_data(path, status)])
                 for path, status in entries:
                     needs.accounts.add(status.st_uid, status.st_gid)
                     if PASSWORDS.match(path) and stat.S_ISREG(status.st_mode):
@@ -170,10 +174,15 @@ class Survey:
         left_behind = self.related.files(service, needs, self.counted)
         for path in needs.edited:
             self.left_out[path] = "was changed, but belongs to a package"
+        expected = [path for path in ordered(list(needs.expected)) if not is_in_tree(path)]
+        expected = needs.first(expected, EXPECTED_LIMIT, "absent files are named", "the others may not follow it")
         result = needs.accounts.describe(service["mount"])
         result.update(
             {
                 "trees": trees,
+                "hasData": has_data,
+                "written": [path for path in ordered(needs.state) if is_in_tree(path) and is_printable(path)],
+                "expected": [path for path in expected if not is_within(path, self.loose)],
                 "places": [describe_place(path) for path in places],
                 "packages": needs.used,
                 "programs": [path for path in ordered(list(needs.programs)) if is_printable(path)],
@@ -249,6 +258,7 @@ def main(arguments):
     # A new system must never replace the record of the old one.
     if not os.path.exists("/etc/cluster/cluster.conf"):
         sys.exit("it has no cluster.conf, so this is not its old system")
+    start = int(time.time())
     survey = Survey(request[0])
     oversized = survey.trim_etc()
     examined = [(service, survey.examine(service)) for service in request[1:]]
@@ -280,5 +290,7 @@ def main(arguments):
             "oversized": oversized,
             "otherFiles": others[:FILE_LIMIT],
             "leftOut": survey.left_out,
+            "missing": survey.missing,
+            "start": start,
         }
     )

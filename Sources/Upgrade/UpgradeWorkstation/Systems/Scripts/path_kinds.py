@@ -44,6 +44,9 @@ RUNTIME = _trees("/run /var/run /var/lock")
 # A program fills these again, but may be unable to create them.
 DISPOSABLE = _trees(r"/var/(cache|tmp) /var/log .*/logs?$ .*/logs?/[^/]*([._-]log|\.out)[^/]*$ .*\.(pid|sock)$")
 INIT_FUNCTIONS = re.compile(r".*/init\.d/functions$")
+SETTINGS = re.compile(r".*(/(etc|conf|config)/|\.(conf|cnf|cf|cfg|ini|env|properties|ora|ya?ml|sh)$)")
+# On a file system other than that of /var/lib, it has the drafts and the files that a copy has replaced.
+HOLDING = ".cluster-preparation"
 PASSWORDS = re.compile(r".*/[^/]*(passw|passdb|sasldb)[^/]*$")
 
 

@@ -1,0 +1,277 @@
+"""Takes the files of a service in. They wait as drafts, until the whole of the last copy has arrived."""
+
+import copy
+import grp
+import os
+import pwd
+import re
+import shutil
+import stat
+import time
+
+from file_index import BLOCK, DIGEST_LENGTH, SERVING, STATE, checksum, flush, make_private, next_entry, open_file
+from file_rules import ABSENT, DIRECTORY, LINK, MOUNT, REGULAR, Entry, is_below
+from node_text import decode, encode, ordered, read
+from path_kinds import COMMON, HOLDING, SYSTEM, ancestors
+
+MYPY = False
+if MYPY:
+    from typing import BinaryIO  # noqa: F401
+
+    from file_index import Index  # noqa: F401
+
+PUBLIC_DIRECTORY = int("755", 8)
+
+
+def number_of(find, name, fallback):
+    # type: (object, str, int) -> int
+    """An account may have another id here, so its name counts first."""
+    try:
+        return int(find(name)[2])  # type: ignore[operator]
+    except KeyError:
+        return fallback
+
+
+def set_status(path, entry):
+    # type: (str, Entry) -> None
+    uid, gid = number_of(pwd.getpwnam, entry.user, entry.uid), number_of(grp.getgrnam, entry.group, entry.gid)
+    os.lchown(path, uid, gid)
+    if entry.kind == DIRECTORY:
+        os.chmod(path, entry.mode)
+    elif entry.kind in REGULAR:
+        os.chmod(path, entry.mode & ~((not uid and stat.S_ISUID) | (not gid and stat.S_ISGID)))
+        os.utime(path, (entry.modified, entry.modified))
+
+
+class Delivery:
+    def __init__(self, index):
+        # type: (Index) -> None
+        self.index = index
+        self.run = "%s-%d" % (time.strftime("%Y%m%d-%H%M%S"), os.getpid())
+        points = [line.split()[1] for line in read("/proc/mounts").splitlines()]
+        self.points = dict.fromkeys([point.replace("\\040", " ") for point in points if point != "/"])
+        self.holdings = {}  # type: dict[str, str]
+        self.written = []  # type: list[str]
+        self.left = []  # type: list[str]
+        self.keeping = {}  # type: dict[str, None]
+        self.touched = {}  # type: dict[str, None]
+
+    def holding(self, path):
+        # type: (str) -> str
+        """A directory of ours on the file system of `path`, so that a file of any size moves at once."""
+        parent = os.path.dirname(path)
+        if parent not in self.holdings:
+            self.holdings[parent] = self.make_holding(os.path.realpath(parent))
+        return self.holdings[parent]
+
+    def make_holding(self, real):
+        # type: (str) -> str
+        own, general = [([""] + [up for up in ancestors(each) if up in self.points])[-1] for each in (real, STATE)]
+        directory = own == general and STATE or "%s/%s" % (own, HOLDING)
+        make_private(directory)
+        if os.lstat(directory).st_uid != 0 or os.path.islink(directory):
+            raise ValueError("%s is not a directory of root: remove it" % directory)
+        return directory
+
+    def draft(self, path):
+        # type: (str) -> str
+        directory = "%s/drafts/%s" % (self.holding(path), self.index.name)
+        make_private(directory)
+        return "%s/%s" % (directory, checksum(encode(path)))
+
+    def discard_drafts(self):
+        # type: () -> None
+        """Also those of an interrupted copy, which no index has."""
+        self.index.drafts = {}
+        self.index.save()
+        points = [point for point in self.points if not is_below(point, dict.fromkeys(self.index.shared))]
+        for holding in [STATE] + ["%s/%s" % (point, HOLDING) for point in points]:
+            directory = "%s/drafts/%s" % (holding, self.index.name)
+            if os.path.isdir(directory) and not os.path.islink(holding) and os.lstat(holding).st_uid == 0:
+                shutil.rmtree(directory)
+
+    def check(self, path):
+        # type: (str) -> None
+        """The giver is not trusted, and neither is a link that the service's user could have made."""
+        tops = [above for above in ancestors(path) if above in self.index.rules.trees]
+        if not tops or path != os.path.normpath(path) or SYSTEM.match(path) or COMMON.match(path):
+            raise ValueError("%s is none of the service's files" % path)
+        for above in ancestors(tops[0])[:-1]:
+            if os.path.islink(above) and os.lstat(above).st_uid != 0:
+                raise ValueError("%s lies behind the link %s: replace that with a directory" % (path, above))
+        if [above for above in ancestors(path) if self.index[above].kind == MOUNT]:
+            raise ValueError("%s is on a file system that may be shared" % path)
+
+    def receive(self, source):
+        # type: (BinaryIO) -> None
+        index = self.index
+        # A draft is unknown from its first change until it is on the disk.
+        drafts = index.drafts
+        index.drafts = {}
+        index.save()
+        entries = []
+        entry = next_entry(source)
+        while entry:
+            self.check(entry.path)
+            if entry.kind in REGULAR and not (index.is_last and entry.has_content_of(index[entry.path])):
+                drafts[entry.path] = self.patch(entry, drafts.get(entry.path), source)
+            entries.append(entry)
+            entry = next_entry(source)
+        entries = self.without_busy(entries)
+        if index.is_last:
+            self.commit(entries)
+            self.discard_drafts()
+        else:
+            index.drafts = drafts
+            index.save()
+
+    def unpack(self, source):
+        # type: (BinaryIO) -> None
+        index = self.index
+        self.discard_drafts()
+        given = {}
+        entry = next_entry(source)
+        while entry:
+            given[entry.path] = entry
+            if entry.kind in REGULAR:
+                self.check(entry.path)
+                self.patch(entry, None, source)
+            entry = next_entry(source)
+        entries = [given.get(path) or Entry(path) for path in index.rules.choose(given, index.entries)]
+        for each in entries:
+            self.check(each.path)
+            each.stamp, each.is_adapted = "", False
+        self.commit(self.without_busy(entries))
+        self.discard_drafts()
+
+    def without_busy(self, entries):
+        # type: (list[Entry]) -> list[Entry]
+        """Only a file that another service has too may be in use."""
+        index = self.index
+        free = []
+        for entry in entries:
+            if entry.path not in index.busy or entry.has_content_of(index[entry.path]):
+                free.append(entry)
+            elif is_below(entry.path, index.rules.common):
+                self.left.append(entry.path)
+            else:
+                raise ValueError("a process has %s open for writing: stop it" % entry.path)
+        return free
+
+    def patch(self, entry, former, source):
+        # type: (Entry, Entry | None, BinaryIO) -> Entry
+        """Begins with the former draft, or else with the file that is in place, and writes the blocks that differ."""
+        name = self.draft(entry.path)
+        file = open(name, former and "r+b" or "wb")
+        content = former and former.content or ""
+        checksums = [content[start : start + DIGEST_LENGTH] for start in range(0, len(content), DIGEST_LENGTH)]
+        if not former and self.index[entry.path].kind in REGULAR:
+            original = open_file(entry.path)
+            block = original.read(BLOCK)
+            while block:
+                file.write(block)
+                checksums.append(checksum(block))
+                block = original.read(BLOCK)
+            original.close()
+        count = (entry.size + BLOCK - 1) // BLOCK
+        checksums = (checksums + ["?" * DIGEST_LENGTH] * count)[:count]
+        line = decode(source.readline())
+        while line != "\n":
+            if not re.match(r"\d+\n", line) or int(line) >= count:
+                raise ValueError("the copy of %s is incomplete" % entry.path)
+            block = source.read(min(BLOCK, entry.size - int(line) * BLOCK))
+            file.seek(int(line) * BLOCK)
+            file.write(block)
+            checksums[int(line)] = checksum(block)
+            line = decode(source.readline())
+        file.truncate(entry.size)
+        file.close()
+        flush(name)
+        draft = copy.copy(entry)
+        draft.content = "".join(checksums)
+        if self.index.is_last and draft.content != entry.content:
+            raise ValueError("%s has changed during the last copy: stop what writes to it" % entry.path)
+        return draft
+
+    def commit(self, entries):
+        # type: (list[Entry]) -> None
+        """`entries` are sorted by their paths. An interrupted commit is completed by the next copy."""
+        index = self.index
+        index.state = SERVING
+        index.save()
+        for entry in entries[::-1]:
+            if not entry.has_content_of(index[entry.path]):
+                self.set_aside(entry.path, entry.kind != ABSENT)
+        for entry in entries:
+            if entry.kind != ABSENT:
+                self.put(entry)
+            if entry.kind != ABSENT or index.rules.is_setting(index[entry.path]):
+                index.entries[entry.path] = entry
+            else:
+                index.entries.pop(entry.path, None)
+        for directory in self.touched:
+            if os.path.isdir(directory):
+                flush(directory)
+        self.written = ordered(self.written)
+        self.relabel([entry.path for entry in entries if entry.kind != ABSENT])
+
+    def require_directories_above(self, path):
+        # type: (str) -> None
+        for above in ancestors(path)[:-1]:
+            if os.path.islink(above) and is_below(above, self.index.rules.trees):
+                raise ValueError("%s is a link here, but a directory on the other node: make it one" % above)
+
+    def set_aside(self, path, needs_place):
+        # type: (str, bool) -> None
+        if [above for above in ancestors(path)[:-1] if self.index[above].kind in REGULAR + (LINK,)]:
+            return
+        if os.path.isdir(path) and not os.path.islink(path):
+            if needs_place or not os.listdir(path):
+                os.rmdir(path)
+        elif os.path.islink(path) or os.path.exists(path):
+            keeping = self.holding(path) + "/replaced"
+            kept = "%s/%s%s" % (keeping, self.run, path)
+            make_private(os.path.dirname(kept))
+            os.rename(path, kept)
+            self.keeping[keeping] = None
+            self.touched.update(dict.fromkeys(ancestors(os.path.dirname(kept))))
+            self.written.append(path)
+        self.touched[os.path.dirname(path)] = None
+
+    def put(self, entry):
+        # type: (Entry) -> None
+        path = entry.path
+        self.require_directories_above(path)
+        if not os.path.isdir(os.path.dirname(path)):
+            os.makedirs(os.path.dirname(path), PUBLIC_DIRECTORY)
+        if entry.has_content_of(self.index[path]):
+            set_status(path, entry)
+            return
+        if entry.kind in REGULAR:
+            set_status(self.draft(path), entry)
+            os.rename(self.draft(path), path)
+        else:
+            if entry.kind == LINK:
+                os.symlink(entry.content, path)
+            else:
+                os.mkdir(path, stat.S_IRWXU)
+            set_status(path, entry)
+        self.touched[os.path.dirname(path)] = None
+        if entry.kind != DIRECTORY:
+            self.written.append(path)
+
+    def relabel(self, paths):
+        # type: (list[str]) -> None
+        """A draft has the SELinux label of our own directory."""
+        if paths and (os.path.exists("/sys/fs/selinux/enforce") or os.path.exists("/selinux/enforce")):
+            pipe = os.popen("PATH=$PATH:/sbin:/usr/sbin xargs -0 restorecon >&2", "w")
+            getattr(pipe, "buffer", pipe).write(encode("\0".join(paths)))
+            if pipe.close():
+                raise ValueError("restorecon has failed")
+
+    def withdraw_queues(self):
+        # type: () -> None
+        index = self.index
+        jobs = [entry for entry in index.entries.values() if is_below(entry.path, index.rules.queues)]
+        paths = [job.path for job in jobs if job.kind in REGULAR + (LINK,) and not index.rules.is_setting(job)]
+        self.commit(self.without_busy([Entry(path) for path in ordered(paths)]))

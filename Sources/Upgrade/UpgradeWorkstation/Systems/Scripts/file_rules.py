@@ -1,0 +1,116 @@
+"""Which of a service's local files go with it to another node. `LocalFiles` has the arguments."""
+
+import os
+import re
+
+from node_text import ordered
+from path_kinds import DISTRIBUTION, PASSWORDS, SETTINGS, ancestors
+
+# The kinds of an entry. A `PROGRAM` is a regular file too, and a `MOUNT` is never entered.
+FILE, PROGRAM, LINK, DIRECTORY, MOUNT, ABSENT = "file", "program", "link", "directory", "mount", "absent"
+REGULAR = (FILE, PROGRAM)
+CODE = re.compile(r".*\.(py[co]?|p[lm]|rb|php|jar|class|so(\.[\d.]+)?)$")
+# The name of a job says nothing, but some queues have their server's settings and programs beside them.
+BESIDE_QUEUE = re.compile(r"/var/spool/[^/]+/(etc|conf|config|s?bin|lib|lib64|usr)/")
+
+
+class Entry:
+    def __init__(self, path, kind=ABSENT):
+        # type: (str, str) -> None
+        self.path = path
+        self.kind = kind
+        self.mode = self.uid = self.gid = self.modified = self.size = 0
+        self.user = self.group = ""
+        # The checksums of a file's blocks, or the target of a link.
+        self.content = ""
+        # While the file's status has this value, its content is the same. Empty if that is not certain.
+        self.stamp = ""
+        # Whether the administrator has adapted it to this system, and whether it has changed while the service ran.
+        self.is_adapted = False
+        self.has_changed = False
+
+    def has_content_of(self, other):
+        # type: (Entry) -> bool
+        return (self.kind, self.content) == (other.kind, other.content)
+
+
+def is_below(path, tops):
+    # type: (str, dict[str, None]) -> bool
+    while tops and path and path not in tops:
+        path = path[: max(path.rfind("/"), 0)]
+    return path in tops
+
+
+class Rules:
+    def __init__(self, request):
+        # type: (dict[str, list[str]]) -> None
+        def paths(key):
+            # type: (str) -> dict[str, None]
+            return dict.fromkeys(request.get(key, []))
+
+        self.expected = paths("expected")
+        self.trees = paths("tree")
+        self.trees.update(self.expected)
+        self.queues = paths("queue")
+        self.common = paths("common")
+        self.written = {}  # type: dict[str, None]
+        self.data_directories = {}  # type: dict[str, None]
+        self.add_written(request.get("written", []))
+
+    def add_written(self, paths):
+        # type: (list[str]) -> None
+        for path in paths:
+            self.written[path] = None
+            self.data_directories[os.path.dirname(path)] = None
+
+    def is_setting(self, entry):
+        # type: (Entry) -> bool
+        """Settings and programs may differ between the nodes, so only a change of one goes with the service."""
+        path = entry.path
+        if path in self.written:
+            return False
+        if is_below(path, self.queues):
+            return bool(BESIDE_QUEUE.match(path))
+        if is_below(path, self.common) or entry.kind == PROGRAM or DISTRIBUTION.match(path):
+            return True
+        return bool(SETTINGS.match(path) and not PASSWORDS.match(path))
+
+    def is_adaptable(self, entry):
+        # type: (Entry) -> bool
+        """A database and its journal must come from one node, whoever has touched them."""
+        if entry.path in self.written or is_below(entry.path, self.queues):
+            return self.is_setting(entry)
+        is_beside_data = entry.kind != DIRECTORY and os.path.dirname(entry.path) in self.data_directories
+        return self.is_setting(entry) or bool(CODE.match(entry.path)) or not is_beside_data
+
+    def is_adapted(self, entry):
+        # type: (Entry) -> bool
+        return entry.is_adapted and self.is_adaptable(entry)
+
+    def choose(self, given, present):
+        # type: (dict[str, Entry], dict[str, Entry]) -> list[str]
+        """The paths at which the receiver has to be like the giver, in order."""
+        both = list(given.values()) + list(present.values())
+        mounts = dict.fromkeys([entry.path for entry in both if entry.kind == MOUNT])
+        chosen = []
+        for path in ordered([entry.path for entry in both]):
+            entry = given.get(path) or Entry(path)
+            if not is_below(path, mounts) and self.travels(entry, present.get(path) or Entry(path)):
+                chosen.append(path)
+                if entry.kind != ABSENT:
+                    chosen += [above for above in ancestors(path) if above in given and above not in present]
+        return ordered(chosen)
+
+    def travels(self, given, present):
+        # type: (Entry, Entry) -> bool
+        """Whether the giver's entry replaces the receiver's."""
+        if self.is_adapted(given):
+            return False
+        entry = given.kind == ABSENT and present or given
+        # In /var, data may well have the name of a setting.
+        is_variable = entry.path.startswith("/var/") and entry.kind != PROGRAM and not is_below(entry.path, self.common)
+        if not self.is_setting(entry) or (is_variable and not is_below(entry.path, self.queues)):
+            return given.has_changed or not self.is_adapted(present)
+        is_of_system = given.path.startswith("/etc/") or DISTRIBUTION.match(given.path)
+        is_lacking = present.kind == ABSENT and not present.is_adapted
+        return given.has_changed or (is_lacking and not is_of_system and not is_below(given.path, self.common))
