@@ -46,7 +46,7 @@ WITHOUT_NODES = (
     "finish plan --json --settle 0 --timeout 1",
     "rollback plan --json --settle 0 --timeout 1",
 )
-FILE_UPDATE = "update the files that prepare.sh has restored"
+FILE_UPDATES = ("update the files that prepare.sh has restored", "copy the local files that have changed")
 VERDICT_KEY = re.compile(r"\.(outages|interruptions|serviceInterruptions|notes)\[\]")
 """What a result has only if a service was down."""
 FENCE_DELAY = "instance_attributes fence-node1 pcmk_delay_base=5s"
@@ -277,7 +277,7 @@ def differences(point: Point, course: Course, released: Transcript, program: Pat
 
 def _without_updates(value: object) -> object:
     """A dry run lists the driver's own updates of files among the hooks, and a later release may make more of them."""
-    return [each for each in value if each != FILE_UPDATE] if isinstance(value, list) else value
+    return [each for each in value if each not in FILE_UPDATES] if isinstance(value, list) else value
 
 
 def compare(old: Exchange, new: Exchange) -> Iterator[str]:

@@ -4,34 +4,8 @@ import Testing
 @testable import UpgradeDriver
 
 @Suite struct RecordGateTests {
-    private final class Records: SystemRecords {
-        var failing: [String: String] = [:]
-        var missing: [String] = []
-        var canUpdate = true
-        var update = FileUpdate()
-        var calls: [String] = []
-
-        func directory(of node: String) -> String { "/plan/systems/\(node)" }
-        func omissions(of node: String) -> [String]? { ["/opt/large"] }
-        func lacks(of node: String, for services: [String]?) -> [SystemLack] {
-            missing.map { SystemLack(of: "service:db", $0, remedy: "repeat", commands: ["groupmod -g 25 named"]) }
-        }
-        func filesLeftBehind() -> [String] { ["service:db: not restored: /etc/cron.d/db"] }
-
-        func take(of nodes: [String], owners: [String: String]) -> [String: String] {
-            calls += nodes.map { "take \($0)" }
-            return failing.filter { nodes.contains($0.key) }
-        }
-
-        func updateFiles(on node: String, for services: [String]?) throws -> FileUpdate {
-            calls.append("update \(node)")
-            guard canUpdate else { throw Obstacle(.stepFailed, "no room") }
-            return update
-        }
-    }
-
     private let cluster = TwoSidedCluster(.cutover, size: 2)
-    private let records = Records()
+    private let records = ModelRecords()
     private let all = Set(TwoSidedCluster.services)
 
     init() {

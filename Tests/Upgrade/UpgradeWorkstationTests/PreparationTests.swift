@@ -311,11 +311,11 @@ import UpgradeDriver
         #expect(try shop.lacks() == [])
         try shop.oak.must("echo changed >> \(Self.passwords)")
         try #require(try shop.record(["oak"]) == [:])
-        #expect(try shop.later.updateFiles(on: "elm", for: nil).written == [])
+        #expect(try shop.later.updateFiles(on: "elm", for: nil, withQueues: false).written == [])
         #expect(try shop.lacks() == ["\(Self.passwords) is older than a change of the passwords on the old node"])
     }
 
-    @Test func laterChangesFollowUnlessTheNewSystemHasItsOwn() throws {
+    @Test func laterChangesFollowAndReplaceAnEditThatIsKept() throws {
         let shop = try RecordedShop()
         try shop.oak.must("put /var/lib/till/journal ''")
         try shop.elm.must("echo NODE=elm >> /etc/sysconfig/till")
@@ -328,12 +328,11 @@ import UpgradeDriver
         // The record remembers what the service had open.
         try #require(try shop.recorder.take(of: ["oak"], owners: [:]) == [:])
         #expect(try shop.lacks() == ["there is no user bob, who has a password in \(Self.passwords)"])
-        let update = try shop.later.updateFiles(on: "elm", for: ["service:till"])
-        #expect(
-            Set(update.written) == [Self.passwords, "/var/lib/till/journal"] && update.kept == ["/opt/till/prices"]
-        )
+        let update = try shop.later.updateFiles(on: "elm", for: ["service:till"], withQueues: false)
+        #expect(Set(update.written) == [Self.passwords, "/var/lib/till/journal", "/opt/till/prices"])
+        #expect(try shop.new.must("cat /var/lib/cluster-preparation/replaced/*/opt/till/prices") == "2\n")
         #expect(shop.new[Self.passwords] == shop.oak[Self.passwords] && shop.new["/var/lib/till/journal"] == nil)
-        #expect(shop.new["/opt/till/prices"] == "2\n" && shop.new["/etc/sysconfig/till"]?.contains("elm") == true)
+        #expect(shop.new["/opt/till/prices"] == "3\n" && shop.new["/etc/sysconfig/till"]?.contains("elm") == true)
     }
 
     @Test func aRecordSaysWhatItLeftOutAndSurvivesAFailure() throws {
@@ -341,17 +340,16 @@ import UpgradeDriver
         shop.recorder.limits = .init(bytes: 100_000, entries: 100)
         try shop.oak.must("truncate -s 1M /opt/till/big /etc/big; cd /var/lib/till; touch $(seq 200)")
         try #require(try shop.record(["oak"]) == [:])
-        #expect(
-            try shop.recorder.omissions(of: "oak")
-                == (Self.alwaysLeftOut + ["/etc/big", "/opt/till", "/var/lib/till"]).sorted()
-        )
+        #expect(try shop.recorder.omissions(of: "oak") == (Self.alwaysLeftOut + ["/etc/big"]).sorted())
         let faults = ["put /usr/local/bin/tar '#!/bin/sh' 'cat; exit 1'", "rm /usr/local/bin/tar /etc/cluster/*"]
         for fault in faults {
             try shop.oak.must("echo lost >> \(Self.passwords); \(fault)")
             #expect(try shop.record(["oak"])["oak"] != nil)
         }
         let output = try shop.prepare().output
-        #expect(output.contains("left out /boot.sh, /etc/big, /opt/till,"))
+        #expect(output.contains("left out /boot.sh, /etc/big, /opt/unused"))
+        #expect(try shop.new.must("stat -c %s /opt/till/big") == "1048576\n")
+        #expect(shop.new["/var/lib/till/200"] != nil)
         #expect(output.contains("elm has no record"))
         #expect(shop.new["/opt/till/bin/tilld"] != nil && shop.new[Self.passwords]?.contains("lost") == false)
     }

@@ -82,6 +82,8 @@ struct RecordedShop {
     var recorder: SystemRecorder
     /// The same, once elm has its new system.
     let later: SystemRecorder
+    /// The same, with oak's old system beside it.
+    let across: SystemRecorder
     private let folder: TemporaryFolder
 
     init(manager: String = "dnf") throws {
@@ -104,6 +106,7 @@ struct RecordedShop {
         let store = RecordStore(in: folder.path)
         recorder = SystemRecorder(plan: plan, store: store, services: services) { ($0 == "oak" ? oak : elm).access }
         later = SystemRecorder(plan: plan, store: store, services: services) { _ in new.access }
+        across = SystemRecorder(plan: plan, store: store, services: services) { ($0 == "oak" ? oak : new).access }
     }
 
     /// Returns the failures.

@@ -5,7 +5,8 @@ import UpgradeModel
 extension CmanMethod: MethodObservation {
     func survey(isDuringHook: Bool) -> ClusterSurvey {
         // Clients wait meanwhile, and the upgraded nodes have no part in these steps.
-        let onlyOld = state.journal.isInPause && [.removeService, .startService].contains(driver.currentStep?.step)
+        let onlyOld =
+            state.journal.isInPause && [.removeService, .copyFiles, .startService].contains(driver.currentStep?.step)
         return site.survey(state, withVisited: !isDuringHook, onlyOld: onlyOld)
     }
 

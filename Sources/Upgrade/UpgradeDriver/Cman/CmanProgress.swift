@@ -19,7 +19,7 @@ struct CmanProgress: Sendable {
         var hasOnlyStopped: Bool { hasOnlyRelabelled && started.isDisjoint(with: Self.relabelling) }
         var hasOnlyRelabelled: Bool {
             started.subtracting(Self.relabelling)
-                .isSubset(of: [.handBack, .remember, .connectReplicas, .stopService, .cancelRollback])
+                .isSubset(of: [.handBack, .remember, .connectReplicas, .stopService, .copyFiles, .cancelRollback])
         }
     }
 

@@ -172,7 +172,7 @@ struct CmanVisit {
         let release = own.secondAddress.map { shell(.removeAddress($0)) } ?? []
         let joining = release + swap(own.newAddress, for: own.oldAddress) + shell(.join(generation))
         let fencing = shell(.start(own.scripts.filter { $0 == (generation == .kernel ? .fenced : .cman) }))
-        let start = joining + [.wait(gate(.cman, [.joinedCman]))] + fencing
+        let start = state.resumingFiles(on: node) + joining + [.wait(gate(.cman, [.joinedCman]))] + fencing
         steps.append(visit.repeated(Step(.startCman, actions: storage.before + start + storage.after)))
         if isCutover { steps.append(publishing(Step(.publish), returning: [node])) }
         if own.scripts.contains(.rgmanager) {

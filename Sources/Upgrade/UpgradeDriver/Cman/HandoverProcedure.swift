@@ -20,16 +20,17 @@ struct HandoverProcedure {
             step(
                 .validate,
                 gates: [gate(.handover, gates(to: .new).receiverIsReady(for: index))],
-                actions: (hasStorage || hasMySQL ? [.measureStorage] : []) + state.updatingFiles + marking(on: .old)
+                actions: (hasStorage || hasMySQL ? [.measureStorage] : []) + files(.ahead, to: .new) + marking(on: .old)
             ),
             step(.validateAgain, gates: [gate(.handover, gates(to: .new).receiverIsStillReady(for: index))]),
             step(
                 .disableService,
                 gates: [gate(.handover, [.cmanHealthy, .newSideHealthy] + fencing)],
-                actions: disabling
+                actions: files(.noteOwners, to: .new) + disabling
             ),
             state.publishing(step(.removeService, gates: [gate(.release, [.stoppedByRgmanager])])),
         ]
+        steps += state.copyingFiles(of: index, to: .new)
         var released: [Check] = [.published, .stoppedByRgmanager] + presence + inSync
         if storage.hasLocks {
             steps += releasingStorage(once: released)
@@ -52,7 +53,7 @@ struct HandoverProcedure {
         } else {
             steps.append(start)
         }
-        steps.append(step(.monitorService, actions: [.wait(trial(on: .new))] + state.updatingFiles))
+        steps.append(step(.monitorService, actions: [.wait(trial(on: .new))] + files(.settle, to: .new)))
         // rgmanager forgets `disabled` when it loses quorum, so that lasts only once the service is removed.
         return steps.filter { step in
             switch step.id {
@@ -60,6 +61,7 @@ struct HandoverProcedure {
             case .proveDisks, .validate: !hasStarted(.disableService)
             case .validateAgain: hasStarted(.disableService) && !hasStarted(.startService)
             case .disableService: !isDone(.removeService)
+            case .copyFiles: true
             case .connectReplicas, .clearVolumes: !isDone(.startService)
             default: !isDone(step.id)
             }
@@ -91,7 +93,8 @@ struct HandoverProcedure {
         var steps =
             (isServing && isReleased ? state.provingDisks(of: [index]) : []) + (hasGivenStorageUp ? connecting : [])
         let measurements = (measures ? [.measureStorage] : []) + (isServing && isReleased ? marking(on: .new) : [])
-        steps.append(step(.handBack, gates: [gate(.handover, ready)], actions: measurements))
+        let ahead = isServing && isReleased ? files(.ahead, to: .old) : []
+        steps.append(step(.handBack, gates: [gate(.handover, ready)], actions: ahead + measurements))
         if isReleased {
             var stops = services.reversed().flatMap { setRole(of: $0.group, to: "Stopped") }
             stops += storage.clones.reversed().flatMap { setRole(of: $0.name, to: "Stopped") }
@@ -101,8 +104,9 @@ struct HandoverProcedure {
                     Action.each(.cman(.endStarts(group: $0.group)), on: state.newNodes)
                 }
             }
-            steps.append(step(.stopService, actions: stops))
+            steps.append(step(.stopService, actions: files(.noteOwners, to: .old) + stops))
         }
+        steps += state.copyingFiles(of: index, to: .old)
         if isRemoved {
             // Once cluster.conf may have the service, rgmanager may have started it.
             let isPending = isReleased && !hasStarted(.restoreService)
@@ -118,12 +122,12 @@ struct HandoverProcedure {
         let unused = isRemoved ? [] : devicesReleased(by: .new, .mounts)
         let free = gate(.release, [.cmanHealthy, .stoppedByRgmanager] + unused)
         steps.append(step(.enableService, gates: [free], actions: services.flatMap(enabling)))
-        steps.append(step(.verifyService, actions: [.wait(trial(on: .old))] + cleanup))
+        steps.append(step(.verifyService, actions: [.wait(trial(on: .old))] + files(.settle, to: .old) + cleanup))
         return steps.filter { step in
             switch step.id {
             case .proveDisks: true
             case .handBack: !hasStarted(.restoreService) && !hasStarted(.enableService) || !isDone(.handBack)
-            case .connectReplicas, .enableService: !isDone(.verifyService)
+            case .connectReplicas, .copyFiles, .enableService: !isDone(.verifyService)
             default: !isDone(step.id)
             }
         }
@@ -136,7 +140,7 @@ struct HandoverProcedure {
                 step(
                     .cancelRollback,
                     gates: [gate(.release, [.newSideHealthy] + devicesReleased(by: .old, .mounts))],
-                    actions: starts
+                    actions: (isDone(.stopService) ? files(.last, to: .new) : []) + starts + files(.settle, to: .new)
                 )
             ]
         }
@@ -294,6 +298,9 @@ struct HandoverProcedure {
     }
 
     private func marking(on side: ClusterSide) -> [Action] { hasStorage ? [.markDisks(on: side)] : [] }
+    private func files(_ kind: FileAction.Kind, to side: ClusterSide) -> [Action] {
+        state.movingFiles(kind, of: index, to: side)
+    }
     private var reporting: [Action] { hasStorage ? [.reportDisks] : [] }
 
     /// rgmanager may start a service as soon as cluster.conf has it, and enables a failed one only after a disable.

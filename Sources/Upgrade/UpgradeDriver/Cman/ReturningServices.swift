@@ -26,7 +26,7 @@ extension CmanMethod {
             return outcome
         }
         let isBlocked = failure.seen.contains {
-            Self.guards.contains($0.check) || [.unreachable, .hookRunning, .busy].contains(where: $0.isOf)
+            Self.guards.contains($0.check) || [.unreachable, .hookRunning, .busy, .nodeLost].contains(where: $0.isOf)
         }
         guard failure.gate == .trial || !isBlocked else { return failure }
         return try restartServices(after: failure) ?? handBack(index, after: failure)
@@ -57,9 +57,11 @@ extension CmanMethod {
         }
     }
 
-    /// Lets Pacemaker run the services again if their rollback has not found their disks on the old side.
+    /// Lets Pacemaker run the services again if their rollback has not found their disks on the old side, or cannot
+    /// copy their local files.
     func keepServices(of index: Int, after failure: DriverOutcome) throws -> DriverOutcome? {
-        guard failure.seen.contains(where: { [.sameDisk, .devicesKnown].contains($0.check) && !$0.isMissingAnswer }),
+        let lacksDisks = failure.seen.contains { [.sameDisk, .devicesKnown].contains($0.check) && !$0.isMissingAnswer }
+        guard lacksDisks || failure.hasFailedCopy,
             let current = state.journal.handover, current.hasOnlyRelabelled, current.started.contains(.stopService)
         else { return nil }
         let failedStep = driver.currentStep

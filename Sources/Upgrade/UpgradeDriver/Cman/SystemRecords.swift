@@ -13,7 +13,15 @@ package protocol SystemRecords {
     /// For each service, a sentence without its full stop about the files that no new system gets.
     func filesLeftBehind() throws -> [String]
     /// Brings the files that prepare.sh has restored up to the latest records.
-    func updateFiles(on node: String, for services: [String]?) throws -> FileUpdate
+    func updateFiles(on node: String, for services: [String]?, withQueues: Bool) throws -> FileUpdate
+    /// Nil if the service has none.
+    func localFiles(of service: String) throws -> LocalFileSummary?
+    /// Only the last copy changes the receiver's files. The others prepare it, while the service may still run.
+    func copyFiles(of service: String, from giver: FileHolder, to receiver: FileHost, isLast: Bool) throws -> FileUpdate
+    /// Keeps them on the workstation, for a later copy from a holder that `isSaved`.
+    func saveFiles(of service: String, from giver: FileHost) throws
+    /// Sets the queues aside on a node that does not run the service, and discards what was copied ahead.
+    func restFiles(of service: String, on host: FileHost, hasLeftSide: Bool) throws -> FileUpdate
 }
 
 /// Something that a service had on the old systems.
@@ -44,10 +52,18 @@ package struct SystemLack {
 
 package struct FileUpdate: Decodable {
     package var written: [String] = []
-    /// Those that have changed on both systems.
+    /// Those that could not be replaced, because they are in use or belong to a package.
     package var kept: [String] = []
+    /// The directories that have the former versions.
+    package var keeping: [String] = []
 
     package init() {}
+
+    package mutating func add(_ other: FileUpdate) {
+        written += other.written
+        kept += other.kept
+        keeping += other.keeping.filter { !keeping.contains($0) }
+    }
 }
 
 extension Check {
@@ -71,7 +87,7 @@ extension Check {
 extension CmanState {
     var recorded: [Check] { plan.hasRecords ? [.recorded] : [] }
     var prepared: [Check] { plan.hasRecords ? [.prepared] : [] }
-    var updatingFiles: [Action] { plan.hasRecords ? [.updateFiles] : [] }
+    var movesFiles: Bool { plan.hasRecords }
 
     /// A node that joins needs all of its services, and in a handover each upgraded node needs those that move.
     fileprivate func receivers(node: UpgradePlan.Node?, handover: Int?) -> (nodes: [String], services: [String]?) {
@@ -116,54 +132,6 @@ extension GateEvaluation {
 }
 
 extension CmanMethod {
-    /// Passwords may have changed since the administrator ran prepare.sh, and again until their service has stopped.
-    func updateFiles(in step: Step) throws {
-        guard let records = try site.systemRecords() else { return }
-        let (nodes, services) = state.receivers(node: step.node, handover: step.stage)
-        // Clients are being served again, so a failure now must not send the services back.
-        let isAfterwards = step.id == .monitorService
-        if isAfterwards {
-            let givers = state.oldNodes.map(\.name)
-            for node in (try? records.take(of: givers, owners: [:]))?.keys.sorted() ?? givers {
-                let text = "not checked: whether its local files changed just before the handover"
-                site.report(DriverEvent(event: .notice, time: site.now, node: node, text: text))
-            }
-        }
-        var hasChanged = false
-        for node in nodes {
-            func report(_ text: String) {
-                site.report(DriverEvent(event: .notice, time: site.now, node: node, text: text.visible))
-            }
-            do {
-                let update = try records.updateFiles(on: node, for: services)
-                if !update.written.isEmpty {
-                    report("updated \(Phrase.shortList(update.written)) from the record")
-                    driver.testStarts.forget(node)
-                    hasChanged = true
-                }
-                guard !update.kept.isEmpty else { continue }
-                report("has its own \(Phrase.list(update.kept)), and not the old system's: compare it with the record")
-            } catch {
-                let text = "its local files cannot be updated (\(error.cause))"
-                if isAfterwards {
-                    report(text)
-                    continue
-                }
-                let obstacle = Obstacle(.stepFailed, node: node, text).offering(
-                    .prepared,
-                    of: node,
-                    ": fix that, or pass"
-                )
-                guard options.accepted.covers(obstacle) else { throw driver.failure(at: nil, step.node, [obstacle]) }
-                try driver.recordWaivers(of: [obstacle])
-            }
-        }
-        // A handover's gate has judged the former files. A node that joins has its test starts still ahead.
-        guard hasChanged, step.stage != nil else { return }
-        driver.lastOpening = nil
-        for gate in step.gates { try driver.waitForGate(gate, of: step) }
-    }
-
     func preparation(of node: UpgradePlan.Node) -> (before: String, after: String)? {
         guard let records = try? site.systemRecords() else { return nil }
         let directory = Shell.word(records.directory(of: node.name))
@@ -182,5 +150,5 @@ extension CmanMethod {
 }
 
 extension Error {
-    fileprivate var cause: String { (self as? Obstacle)?.text ?? "\(self)" }
+    var cause: String { (self as? Obstacle)?.text ?? "\(self)" }
 }

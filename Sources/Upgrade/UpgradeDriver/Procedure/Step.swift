@@ -134,8 +134,7 @@ indirect enum Action: Sendable {
     case proveDisks(DiskTest)
     /// Journals the contents of the disks that only the step's node uses.
     case noteRestingDisks
-    /// Brings what prepare.sh has restored up to date, on the step's node or for the step's handover.
-    case updateFiles
+    case files(FileAction)
     /// Leaves the node in service if the step's hook has found nothing to install.
     case skipIfIdle
     /// Ends the run, so that the administrator can do the work of a hook that the site does not have.

@@ -137,8 +137,7 @@ package struct StepListing: Encodable, Sendable {
             return changes.flatMap { list(.shell(.storage($0)), .anyNode) }.map {
                 Command(place: .anyNode, command: $0.command, condition: "it runs the service")
             } + listing([ban], if: "an upgraded node does not see that")
-        case .updateFiles:
-            return [Command(place: .workstation, command: "update the files that prepare.sh has restored")]
+        case .files(let action): return action.text.map { [Command(place: .workstation, command: $0)] } ?? []
         case .saveCIB, .skipIfIdle, .manual, .measureStorage, .markDisks, .markDisksOfMove, .reportDisks,
             .noteRestingDisks:
             return []

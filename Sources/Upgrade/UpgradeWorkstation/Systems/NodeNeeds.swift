@@ -1,5 +1,3 @@
-import CmanTools
-
 /// What one new system needs for one service: the record of its own old system, and that of the service's last owner,
 /// which alone shows what the service has open.
 struct NodeNeeds {
@@ -23,8 +21,8 @@ struct NodeNeeds {
     private(set) var copies: [Copy] = []
     /// The trees of which the node keeps a version that no owner has had.
     private(set) var deviations: [String] = []
-    /// The queues, which a second node would work off again.
-    private(set) var queues: [String] = []
+    /// The queues, which a second node would work off again. They move with the service.
+    private(set) var queues: [Copy] = []
 
     init(of service: RecordedService, on node: String, records: [String: SystemRecord]) {
         self.service = service
@@ -52,8 +50,8 @@ struct NodeNeeds {
         }
         for (path, copy) in chosen.sorted(by: { $0.key < $1.key }) {
             guard !Self.parents(of: path).contains(where: { chosen[$0] != nil }) else { continue }
-            if ServiceFacts.isPath(path, below: "/var/spool"), service.nodes.count > 1 {
-                queues.append(path)
+            if service.isQueue(path) {
+                queues.append(copy)
             } else {
                 copies.append(copy)
             }
@@ -77,13 +75,12 @@ struct NodeNeeds {
             all.append(.init(kind: .group, subject: file, names: PackageNames.accounts(for: group.name), id: group.id))
             all.append(.init(kind: .members, subject: group.name, names: group.members))
         }
-        return all
-            + survey.requirements.filter { need in !queues.contains { ServiceFacts.isPath(need.subject, below: $0) } }
+        return all + survey.requirements.filter { !service.isQueue($0.subject) }
     }
 
     static func isStandard(account: String) -> Bool { standardAccounts.contains(account) }
 
-    private static func parents(of path: String) -> [String] {
+    static func parents(of path: String) -> [String] {
         path.indices.dropFirst().filter { path[$0] == "/" }.map { String(path[..<$0]) }
     }
 }

@@ -1,5 +1,6 @@
 import EngineKit
 import LinuxRuntime
+import Reporting
 import UpgradeAgent
 import UpgradeDriver
 
@@ -10,6 +11,7 @@ struct NodeStream: Sendable {
     /// A login script may print anything before it.
     private static let marker = Array("\nringbridge-stream\n".utf8)
     private static let noiseLimit = 1 << 16
+    private static let replyLimit = 16 << 20
 
     /// Starts `launcher` on the node.
     let connect: @Sendable () throws -> AgentConnection
@@ -41,5 +43,12 @@ struct NodeStream: Sendable {
         guard status == 0, noise == nil else {
             throw Obstacle(.stepFailed, connection.lastError() ?? "the transfer has ended with status \(status)")
         }
+    }
+
+    /// Runs a script that changes the node's files, and answers with their names.
+    func update(by script: String, input: String? = nil, seconds: Int) throws -> FileUpdate {
+        var reply: [UInt8] = []
+        try run(script, input: input, limit: Self.replyLimit, seconds: seconds) { reply += $0 }
+        return try JSON.read(FileUpdate.self, from: reply)
     }
 }

@@ -192,7 +192,7 @@ struct PreparationScript {
                 lines.append(rows.map(Shell.line).joined(separator: " \\\n    "))
             }
             note(need.deviations) { "this node has its own version of \($0): compare it with the other nodes'" }
-            note(need.queues) { "\($0) may be a queue, and is saved but not restored: create it, or move it by hand" }
+            note(need.queues.map(\.tree.path)) { "\($0) may be a queue, so it arrives only with its service" }
             note(need.leftBehind) { "\(need.service.name) is mentioned in \($0): restore what it needs from etc.tar" }
             if need.surveys.isEmpty { note([need.service.name]) { "no node has a record of \($0)" } }
         }

@@ -4,7 +4,7 @@ import UpgradeDriver
 
 /// The Python programs in Scripts. They reach a node as arguments, and so leave no file there.
 enum RecordProgram {
-    case oldSurvey, oldFiles, newSurvey, newFiles
+    case oldSurvey, oldFiles, newSurvey, newFiles, fileCopy
 
     /// In the order of their imports. The last one has `main`.
     private var modules: [String] {
@@ -17,6 +17,11 @@ enum RecordProgram {
                 "old_accounts", EmbeddedFiles.old_accounts_py, "old_needs", EmbeddedFiles.old_needs_py,
                 "old_related", EmbeddedFiles.old_related_py, "old_unsaved", EmbeddedFiles.old_unsaved_py,
                 "old_survey", EmbeddedFiles.old_survey_py,
+            ]
+        case .fileCopy:
+            Self.oldFiles.modules + [
+                "file_rules", EmbeddedFiles.file_rules_py, "file_index", EmbeddedFiles.file_index_py,
+                "file_delivery", EmbeddedFiles.file_delivery_py, "file_copy", EmbeddedFiles.file_copy_py,
             ]
         case .newFiles: common + ["new_files", EmbeddedFiles.new_files_py]
         case .newSurvey: Self.newFiles.modules + ["new_survey", EmbeddedFiles.new_survey_py]

@@ -11,7 +11,12 @@ struct RecordStore: Sendable {
     static let etcArchive = "etc.tar"
     static let filesArchive = "files.tar"
 
+    /// It reads the whole archive, whose listing may be of any length.
+    private static let firstMember = #"tar -tf "$0" > /dev/null && tar -tf "$0" 2> /dev/null | head -n 1"#
+
     let path: String
+    /// So many bytes stay free, because the journal must never lack room.
+    var reserve: UInt64 = 16 << 20
 
     init(in planDirectory: String) { path = "\(planDirectory)/\(Self.name)" }
 
@@ -76,25 +81,58 @@ struct RecordStore: Sendable {
     func replaceArchive(_ name: String, of node: String, fill: (_ append: ([UInt8]) throws -> Void) throws -> Void)
         throws
     {
+        try replace(name, of: node, fill: fill) { draft in
+            let deadline = MonotonicClock.now() + .seconds(Int64(SystemRecorder.seconds))
+            let listing = try ClusterTool.run("sh", ["-c", Self.firstMember, draft], until: deadline)
+            guard listing.status == 0, !listing.output.isEmpty else {
+                throw Obstacle(.stepFailed, "the workstation's tar cannot read the archive that the node has sent")
+            }
+        }
+    }
+
+    /// The former file stays unless `fill` and `check`, which gets the new one's path, have succeeded.
+    func replace(
+        _ name: String,
+        of node: String,
+        fill: (_ append: ([UInt8]) throws -> Void) throws -> Void,
+        check: (String) throws -> Void = { _ in }
+    ) throws {
         let final = try "\(makeDirectory(of: node))/\(name)"
         let draft = "\(final).new"
-        let number = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        guard number >= 0 else { throw SystemCallError("write \(draft)", code: errno) }
-        defer {
-            close(number)
-            unlink(draft)
-        }
+        defer { unlink(draft) }
+        try write(to: draft, isDurable: true, fill: fill)
+        try check(draft)
+        guard rename(draft, final) == 0 else { throw SystemCallError("write \(final)", code: errno) }
+    }
+
+    /// Gives `body` the path of a file with all that `fill` has delivered, and removes that file afterwards.
+    func withSpool<Value>(
+        _ name: String,
+        of node: String,
+        fill: (_ append: ([UInt8]) throws -> Void) throws -> Void,
+        _ body: (String) throws -> Value
+    ) throws -> Value {
+        let file = try "\(makeDirectory(of: node))/\(name)"
+        defer { unlink(file) }
+        try write(to: file, isDurable: false, fill: fill)
+        return try body(file)
+    }
+
+    private func write(to file: String, isDurable: Bool, fill: (_ append: ([UInt8]) throws -> Void) throws -> Void)
+        throws
+    {
+        let number = open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+        guard number >= 0 else { throw SystemCallError("write \(file)", code: errno) }
+        defer { close(number) }
         try fill { bytes in
-            guard SmallFile.write(bytes, to: number) else { throw SystemCallError("write \(draft)", code: errno) }
+            var space = statvfs()
+            guard fstatvfs(number, &space) == 0 else { throw SystemCallError("examine \(file)", code: errno) }
+            guard UInt64(space.f_bavail) * UInt64(space.f_frsize) >= reserve + UInt64(bytes.count) else {
+                throw Obstacle(.stepFailed, "the workstation has no room left in \(path)")
+            }
+            guard SmallFile.write(bytes, to: number) else { throw SystemCallError("write \(file)", code: errno) }
         }
-        let deadline = MonotonicClock.now() + .seconds(Int64(SystemRecorder.seconds))
-        let listing = try ClusterTool.run("tar", ["-tf", draft], until: deadline)
-        guard listing.status == 0, !listing.output.isEmpty else {
-            throw Obstacle(.stepFailed, "the workstation's tar cannot read the archive that the node has sent")
-        }
-        guard fsync(number) == 0, rename(draft, final) == 0 else {
-            throw SystemCallError("write \(final)", code: errno)
-        }
+        guard !isDurable || fsync(number) == 0 else { throw SystemCallError("write \(file)", code: errno) }
     }
 
     private func makeDirectory(of node: String) throws -> String {

@@ -91,6 +91,9 @@ struct RecordedService: Sendable {
         return document.services.map { RecordedService($0, in: plan) } + [devices]
     }
 
+    /// Whether a second node would work the entries at `path` off again.
+    func isQueue(_ path: String) -> Bool { nodes.count > 1 && ServiceFacts.isPath(path, below: "/var/spool") }
+
     /// For old_survey.py. `earlier` is what the last survey of the same node has found.
     func arguments(isRunning: Bool, earlier: SystemSurvey.Service?) -> [String] {
         let lists: KeyValuePairs<String, [String]> = [

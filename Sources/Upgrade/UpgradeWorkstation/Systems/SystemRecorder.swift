@@ -11,7 +11,7 @@ struct SystemRecorder: SystemRecords {
         var stream: NodeStream
     }
 
-    /// For a node's /etc, and again for its services' files.
+    /// For a node's /etc. Only the workstation's free space limits the services' files.
     struct Limits: Sendable {
         var bytes = 256 << 20
         var entries = 50_000
@@ -29,18 +29,23 @@ struct SystemRecorder: SystemRecords {
         var restored: [String]
     }
 
-    /// For a survey, and for the transfer of an archive.
+    /// For a survey, and for the transfer of a small archive.
     static let seconds = 300
     private static let comparisonSeconds = 30
-    private static let replyLimit = 16 << 20
 
     let plan: UpgradePlan
-    let store: RecordStore
+    var store: RecordStore
     let services: [RecordedService]
     let access: (_ node: String) -> Access
     var limits = Limits()
 
     private var mounts: [String] { Set(services.flatMap(\.mounts)).sorted() }
+
+    /// For a transfer of `trees` over a slow line.
+    static func seconds(for trees: some Sequence<SystemSurvey.Tree>) -> Int {
+        let bytesPerSecond = 1 << 19
+        return trees.reduce(seconds) { min($0 + $1.size / bytesPerSecond, Int(Int32.max)) }
+    }
 
     func directory(of node: String) -> String { store.directory(of: node) }
 
@@ -54,6 +59,8 @@ struct SystemRecorder: SystemRecords {
         var failures: [String: String] = [:]
         for (node, result) in zip(nodes, Parallel.run(jobs)) {
             do { records[node] = try result.get() } catch { failures[node] = (error as? Obstacle)?.text ?? "\(error)" }
+            guard failures[node] == nil, let missing = records[node]?.survey.missing, !missing.isEmpty else { continue }
+            failures[node] = "\(Phrase.shortList(missing)) cannot be saved under such a name".visible
         }
         for node in plan.nodes {
             let script = PreparationScript(for: node, in: plan, services: services, records: records)
@@ -88,11 +95,7 @@ struct SystemRecorder: SystemRecords {
         let related = services.flatMap { service in
             let subject = "\(service.name): not restored"
             func own(_ node: String) -> SystemSurvey.Service? { records[node]?.survey.services[service.name] }
-            let queues = NodeNeeds(of: service, on: service.nodes.first ?? "", records: records).queues
             return sentences(subject, in: RecordStore.etcArchive) { unsaved(own($0)?.leftBehind) }
-                + sentences(subject, in: RecordStore.filesArchive) {
-                    own($0)?.trees.map(\.path).filter(queues.contains)
-                }
         }
         return related
             + sentences("other files of the site: not restored", in: RecordStore.etcArchive) { [known] node in
@@ -114,18 +117,16 @@ struct SystemRecorder: SystemRecords {
         -> @Sendable () -> Result<SystemRecord, any Error>
     {
         let running = Set(owners.filter { $0.value == node }.keys)
-        let general =
-            ["bytes=\(limits.bytes)", "entries=\(limits.entries)", "seconds=\(Self.seconds)"]
-            + mounts.map { "skip=\($0)" }
+        let general = ["bytes=\(limits.bytes)", "entries=\(limits.entries)"] + mounts.map { "skip=\($0)" }
         let request = services.filter { $0.nodes.contains(node) }.flatMap {
             $0.arguments(isRunning: running.contains($0.name), earlier: earlier.survey.services[$0.name])
         }
         return { [store, limits, access = access(node)] in
-            func fetch(_ name: String, _ arguments: [String], isCurrent: Bool) throws {
+            func fetch(_ name: String, _ arguments: [String], isCurrent: Bool, limit: Int, seconds: Int) throws {
                 guard !arguments.isEmpty, !isCurrent || !store.has(name, of: node) else { return }
-                let script = RecordProgram.oldFiles.script(general + arguments)
+                let script = RecordProgram.oldFiles.script(general + ["seconds=\(seconds)"] + arguments)
                 try store.replaceArchive(name, of: node) {
-                    try access.stream.run(script, limit: limits.archive, seconds: Self.seconds, receive: $0)
+                    try access.stream.run(script, limit: limit, seconds: seconds, receive: $0)
                 }
             }
             return Result {
@@ -136,9 +137,21 @@ struct SystemRecorder: SystemRecords {
                     text: "the survey of the services' files"
                 )
                 let etc = (["/etc"] + survey.leftBehind).map { "tree=\($0)" } + survey.oversized.map { "skip=\($0)" }
-                try fetch(RecordStore.etcArchive, etc, isCurrent: survey.etcVersion == earlier.survey.etcVersion)
+                try fetch(
+                    RecordStore.etcArchive,
+                    etc,
+                    isCurrent: survey.etcVersion == earlier.survey.etcVersion,
+                    limit: limits.archive,
+                    seconds: Self.seconds
+                )
                 let trees = survey.trees.map { "tree=\($0.path)" }.sorted()
-                try fetch(RecordStore.filesArchive, trees, isCurrent: survey.trees == earlier.survey.trees)
+                try fetch(
+                    RecordStore.filesArchive,
+                    trees.isEmpty ? [] : trees + ["whole=yes"],
+                    isCurrent: survey.trees == earlier.survey.trees,
+                    limit: .max,
+                    seconds: Self.seconds(for: survey.trees)
+                )
                 var record = earlier
                 record.update(with: survey, running: running, at: time)
                 try store.save(record, of: node)
@@ -163,27 +176,60 @@ struct SystemRecorder: SystemRecords {
             }
     }
 
-    func updateFiles(on node: String, for names: [String]?) throws -> FileUpdate {
+    func updateFiles(on node: String, for names: [String]?, withQueues: Bool) throws -> FileUpdate {
         let records = try store.records(of: plan.order)
-        let copies = needs(of: node, for: names, in: records).flatMap(\.copies)
-        let restored = copies.isEmpty ? [] : Set(try compare(node, with: []).restored)
+        let needs = needs(of: node, for: names, in: records)
+        let queues = withQueues ? needs.flatMap(\.queues) : []
+        let restored = needs.allSatisfy(\.copies.isEmpty) ? [] : Set(try compare(node, with: []).restored)
+        let copies = needs.flatMap(\.copies).filter { restored.contains($0.tree.path) } + queues
+        // No service runs on a node that joins.
+        let common = names == nil ? [] : needs.flatMap { localFiles(of: $0.service, in: records).common }
         var update = FileUpdate()
-        for (source, copies) in Dictionary(grouping: copies.filter { restored.contains($0.tree.path) }, by: \.source) {
+        for (source, copies) in Dictionary(grouping: copies, by: \.source) {
             guard let survey = records[source]?.survey else { continue }
-            let options = ["--stock=\(survey.stockList)", "--shared=\(mounts.joined(separator: "\n"))"]
+            let lists = ["shared": mounts, "common": common, "queues": queues.map(\.tree.path)]
+            let options = ["--stock=\(survey.stockList)"] + lists.map { "--\($0)=\($1.joined(separator: "\n"))" }
             let arguments = ["update"] + copies.map(\.tree.path) + options + (survey.hasBashAsShell ? ["--bash"] : [])
-            var reply: [UInt8] = []
-            try access(node).stream.run(
-                RecordProgram.newFiles.script(arguments),
-                input: "\(store.directory(of: source))/\(RecordStore.filesArchive)",
-                limit: Self.replyLimit,
-                seconds: Self.seconds
-            ) { reply += $0 }
-            let part = try JSON.read(FileUpdate.self, from: reply)
-            update.written += part.written
-            update.kept += part.kept
+            update.add(
+                try access(node).stream.update(
+                    by: RecordProgram.newFiles.script(arguments),
+                    input: "\(store.directory(of: source))/\(RecordStore.filesArchive)",
+                    seconds: Self.seconds(for: survey.trees)
+                )
+            )
         }
         return update
+    }
+
+    // MARK: The moves
+
+    func localFiles(of name: String) throws -> LocalFileSummary? { try localFiles(named: name)?.summary }
+
+    func copyFiles(of name: String, from giver: FileHolder, to receiver: FileHost, isLast: Bool) throws -> FileUpdate {
+        guard let files = try localFiles(named: name) else { return FileUpdate() }
+        let copy = FileCopy(files: files, store: store, access: access)
+        guard !giver.isSaved else { return try copy.unpack(from: giver.host, on: receiver) }
+        return try copy.run(from: giver, to: receiver, isLast: isLast)
+    }
+
+    func saveFiles(of name: String, from giver: FileHost) throws {
+        guard let files = try localFiles(named: name) else { return }
+        try FileCopy(files: files, store: store, access: access).pack(from: giver)
+    }
+
+    func restFiles(of name: String, on host: FileHost, hasLeftSide: Bool) throws -> FileUpdate {
+        guard let files = try localFiles(named: name) else { return FileUpdate() }
+        return try FileCopy(files: files, store: store, access: access).rest(on: host, hasLeftSide: hasLeftSide)
+    }
+
+    private func localFiles(named name: String) throws -> LocalFiles? {
+        guard let service = services.first(where: { $0.name == name }) else { return nil }
+        let files = localFiles(of: service, in: try store.records(of: plan.order))
+        return files.isEmpty ? nil : files
+    }
+
+    private func localFiles(of service: RecordedService, in records: [String: SystemRecord]) -> LocalFiles {
+        LocalFiles(of: service, among: services, records: records)
     }
 
     private func needs(of node: String, for names: [String]?, in records: [String: SystemRecord]) -> [NodeNeeds] {

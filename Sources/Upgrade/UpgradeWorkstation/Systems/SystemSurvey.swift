@@ -6,6 +6,9 @@ struct SystemSurvey: Codable, Sendable {
         var version: String
         /// Whether the service writes to it.
         var isState: Bool
+
+        /// In bytes.
+        var size: Int { min(Int(version.prefix { $0 != "-" }) ?? 0, 1 << 50) }
     }
 
     /// A directory or a file that is needed without its content.
@@ -84,6 +87,11 @@ struct SystemSurvey: Codable, Sendable {
         var leftBehind: [String]?
         /// For each limit at which its survey has stopped, what may be missing. Nil in a record of version 1.0.0.
         var cuts: [String]?
+        /// Whether its trees have more than settings and programs. These three are nil in a record of version 1.1.0.
+        var hasData: Bool?
+        /// The files that it has open for writing, and the absent ones that its files name.
+        var written: [String]?
+        var expected: [String]?
         /// What only the running service shows. The next survey of the node gets these back.
         var processFacts: [String] = []
         var ownerFacts: [String] = []
@@ -107,6 +115,10 @@ struct SystemSurvey: Codable, Sendable {
     var otherFiles: [String]?
     /// By path, the reason.
     var leftOut: [String: String] = [:]
+    /// Those of `leftOut` that are a service's own. Nil in a record of version 1.1.0.
+    var missing: [String]?
+    /// When the survey began, by the node's clock. Nil in a record of version 1.1.0.
+    var start: Int?
 
     var trees: Set<Tree> { Set(services.values.flatMap(\.trees)) }
     var leftBehind: [String] { Set(services.values.flatMap { $0.leftBehind ?? [] } + (otherFiles ?? [])).sorted() }
@@ -129,6 +141,8 @@ struct SystemRecord: Codable, Sendable {
     var survey = SystemSurvey()
     /// By service, when it was last seen to run on the node.
     var ranAt: [String: Double] = [:]
+    /// Nil in a record of version 1.1.0.
+    var takenAt: Double?
     /// By path, the versions that a tree has had while its service ran here.
     var history: [String: [String]] = [:]
 
@@ -137,6 +151,7 @@ struct SystemRecord: Codable, Sendable {
         let passwords = Dictionary(former.map { ($0.subject, $0) }) { first, _ in first }
         let formerCuts = survey.services.compactMapValues(\.cuts)
         survey = new
+        takenAt = time
         for (name, service) in new.services {
             // An idle node keeps what the running service has shown, and so also what was missing from that.
             if !running.contains(name) {

@@ -2,7 +2,8 @@
 
     restore ARCHIVE TREE... OPTION... for prepare.sh; see `parser`
     make KIND PATH MODE USER GROUP    for prepare.sh: a `directory`, or an empty `file`
-    update TREE... OPTION...          for the driver: only the trees that were restored before, from standard input
+    update TREE... OPTION...          for the driver: only the trees that were restored before, from standard input.
+                                      A file that has changed since then replaces an edited one too
 
 The archive is not trusted. No member is extracted by its name: a file is written only within a tree that the arguments
 name, and only through links that the system itself has. The ledger tells our own files from those that were edited.
@@ -131,7 +132,11 @@ class Restoration:
 
     def set_aside(self, path: str) -> None:
         os.makedirs(os.path.dirname(self.copies + path), exist_ok=True)
-        shutil.copy2(path, self.copies + path, follow_symlinks=False)
+        try:
+            os.link(path, self.copies + path, follow_symlinks=False)
+            return
+        except OSError:
+            shutil.copy2(path, self.copies + path, follow_symlinks=False)
         status = os.lstat(path)
         os.lchown(self.copies + path, status.st_uid, status.st_gid)
 
@@ -164,7 +169,8 @@ class Restoration:
             return
         # The administrator may have removed it.
         if self.options.command == "update" and not current and (ours or not os.path.isdir(os.path.dirname(path))):
-            return
+            if not is_within(path, self.options.queues):
+                return
         os.makedirs(os.path.dirname(path), exist_ok=True)
         if member.isdir():
             if not current:
@@ -181,6 +187,9 @@ class Restoration:
                 return
             if current != wanted:
                 may_go = current == ours if ours else replaces and current != DIRECTORY
+                # The file of another service, which may run here, is not this one's to replace.
+                if self.options.command == "update" and not is_within(path, self.options.common):
+                    may_go = may_go or (replaces and current != DIRECTORY)
                 if current and (path in self.busy or not may_go):
                     self.kept.append(path)
                     return
@@ -244,6 +253,8 @@ def parser() -> argparse.ArgumentParser:
     result.add_argument("subjects", nargs="*")
     result.add_argument("--stock", type=str.splitlines, default=[], help="files that the site has never changed")
     result.add_argument("--shared", type=str.splitlines, default=[], help="the mount points of the shared storage")
+    result.add_argument("--common", type=str.splitlines, default=[], help="the trees that other services use too")
+    result.add_argument("--queues", type=str.splitlines, default=[], help="further trees for `update`")
     result.add_argument("--bash", action="store_true", help="the old /bin/sh was bash")
     return result
 
@@ -256,7 +267,8 @@ def main(arguments: List[str]) -> None:
         if options.command == "make":
             work.make(*options.subjects)
         elif options.command == "update":
-            known = work.ledger.trees
+            known = {**work.ledger.trees, **dict.fromkeys(options.queues, True)}
+            os.makedirs(STATE, mode=0o700, exist_ok=True)
             # A hard link refers to an earlier member, so a pipe would not do.
             with tempfile.TemporaryFile(dir=STATE) as received:
                 shutil.copyfileobj(sys.stdin.buffer, received)
@@ -278,6 +290,7 @@ def main(arguments: List[str]) -> None:
                 {
                     "written": [printable(path) for path in work.written],
                     "kept": [printable(path) for path in work.kept + work.refused],
+                    "keeping": [os.path.dirname(work.copies)] if os.path.isdir(work.copies) else [],
                 }
             )
         )

@@ -1,0 +1,176 @@
+import Testing
+
+@testable import ModelClusters
+@testable import UpgradeDriver
+
+/// Wherever the service db runs, its ledger has every order that it has acknowledged.
+@Suite struct FileMoveTests {
+    private final class Shop {
+        let cluster: TwoSidedCluster
+        let records = ModelRecords()
+        var acknowledged: [Int] = []
+        var losses: Set<String> = []
+
+        /// rgmanager's own relocations move no files, so the orders begin with the handover.
+        init(_ method: UpgradePlan.Method = .cutover, size: Int = 2, onlyOn node: String? = nil) {
+            cluster = TwoSidedCluster(method, size: size)
+            cluster.plan.missingSafeguards = []
+            if let node { cluster.editServices { if $0.group == "db" { $0.nodes = [node] } } }
+            cluster.savedSystems = records
+            records.summary = LocalFileSummary(hasData: true)
+            records.now = { [unowned self] in cluster.now }
+            cluster.onChange = { [unowned self] in takeOrder() }
+            cluster.onEntry = { [unowned self] entry in
+                if entry.step == .upgradeSystem || entry.step == .restoreSystem, let name = entry.node {
+                    records.ledgers[FileHost(name, isNew: true)] = nil
+                }
+                if node != nil || entry.step == .validate || !acknowledged.isEmpty { takeOrder(isFirst: true) }
+            }
+        }
+
+        var owner: FileHost? {
+            cluster.nodes.first { $0.isOn && $0.active.contains("db") }.map { FileHost($0.name, isNew: $0.isNew) }
+        }
+
+        /// Applies until the services have moved, or something fails.
+        @discardableResult func handOver() throws -> DriverOutcome {
+            let outcome = try cluster.driver().apply()
+            return outcome.reason == .firstNode ? try cluster.driver().apply() : outcome
+        }
+
+        func takeOrder(isFirst: Bool = false) {
+            guard let owner, isFirst || !acknowledged.isEmpty else { return }
+            if records.ledgers[owner] ?? [] != acknowledged { losses.insert("\(owner) lacks orders") }
+            if records.resting.contains(owner) { losses.insert("\(owner) lacks its queue") }
+            records.ledgers[owner, default: []].append(acknowledged.count)
+            acknowledged.append(acknowledged.count)
+        }
+
+        func expectService(onNew isNew: Bool, at place: SourceLocation = #_sourceLocation) {
+            takeOrder()
+            #expect(owner?.isNew == isNew, sourceLocation: place)
+            #expect(losses == [], sourceLocation: place)
+        }
+    }
+
+    private static let refusal = Obstacle(.stepFailed, "no room")
+
+    @Test(arguments: [(UpgradePlan.Method.cutover, 2), (.cutover, 4), (.bridge, 3), (.bridge, 5)])
+    func aHandoverAndItsRollbackLoseNoOrder(method: UpgradePlan.Method, size: Int) throws {
+        let shop = Shop(method, size: size)
+        try #require(try shop.handOver().reason == .pointOfNoReturn)
+        shop.expectService(onNew: true)
+        let idle = shop.cluster.nodes.filter { $0.name != shop.owner?.node }
+        #expect(idle.allSatisfy { shop.records.resting.contains(FileHost($0.name, isNew: $0.isNew)) })
+        #expect(try shop.cluster.driver().rollBack(nil).outcome == .rolledBack)
+        shop.expectService(onNew: false)
+    }
+
+    @Test(arguments: [false, true]) func aDriverMayDieAnywhere(inRollback: Bool) throws {
+        for life in 0...200 {
+            let shop = Shop(size: 3)
+            try #require(try shop.cluster.driver().apply().reason == .firstNode)
+            if inRollback { try shop.handOver() }
+            shop.cluster.life = life
+            _ = try? inRollback ? shop.cluster.driver().rollBack(nil) : shop.cluster.driver().apply()
+            guard shop.cluster.life < 0 else { return }
+            shop.cluster.life = .max
+            let rollsBack = inRollback || life.isMultiple(of: 2)
+            _ = try shop.cluster.insist { try rollsBack ? $0.rollBack(nil) : $0.apply() }
+            shop.expectService(onNew: !rollsBack)
+        }
+        Issue.record("the run does not end")
+    }
+
+    @Test(arguments: [2, 4]) func aFailedLastCopySendsTheServiceBackOnce(size: Int) throws {
+        let shop = Shop(size: size)
+        shop.records.willCopy = { if $0.isNew && $1 { throw Self.refusal } }
+        let outcome = try shop.handOver()
+        #expect(outcome.text.contains("no room"))
+        #expect(!shop.cluster.journal.contains { $0.step == .startService })
+        #expect(shop.cluster.journal.count { $0.step == .disableService && $0.state == .done } == 1)
+        shop.expectService(onNew: false)
+
+        shop.records.willCopy = { if !$0.isNew && $1 { throw Self.refusal } }
+        try #require(try shop.handOver().reason == .pointOfNoReturn)
+        #expect(try shop.cluster.driver().rollBack(nil).remedy?.hasPrefix("Pacemaker has") == true)
+        shop.expectService(onNew: true)
+
+        shop.records.willCopy = { _, _ in }
+        #expect(try shop.cluster.driver().rollBack(nil).outcome == .rolledBack)
+        shop.expectService(onNew: false)
+    }
+
+    @Test func aFailedCopyAheadStopsNothing() throws {
+        let shop = Shop()
+        shop.records.willCopy = { _, _ in throw Self.refusal }
+        let waiver = try #require(try shop.handOver().seen.first?.waiver)
+        #expect(!shop.cluster.journal.contains { $0.step == .disableService })
+        #expect(try shop.cluster.driver { $0.accepted = Waivers([waiver]) }.apply().reason == .pointOfNoReturn)
+    }
+
+    @Test(arguments: [2, 4]) func nothingComesBackFromAFailedStart(size: Int) throws {
+        let shop = Shop(size: size)
+        shop.cluster.failsToStart = ["db"]
+        #expect(try shop.handOver().outcome == .failed)
+        #expect(!shop.records.calls.contains { $0.hasPrefix("copy n1") })
+        shop.expectService(onNew: false)
+        shop.cluster.failsToStart = []
+        try shop.handOver()
+        shop.expectService(onNew: true)
+    }
+
+    @Test func aServiceOfOneNodeKeepsItsOrdersAcrossBothSystems() throws {
+        let shop = Shop(onlyOn: "n1")
+        try #require(try shop.handOver().reason == .pointOfNoReturn)
+        shop.expectService(onNew: true)
+        #expect(try shop.cluster.driver().rollBack(nil).outcome == .rolledBack)
+        shop.expectService(onNew: false)
+    }
+
+    @Test func aFencedGiversLastCopyIsOfferedWithItsAge() throws {
+        let shop = Shop()
+        try #require(try shop.cluster.driver().apply().reason == .firstNode)
+        shop.cluster.nodes[1].isOn = false
+        shop.cluster.nodes[1].active = []
+        shop.cluster.now += 600
+        shop.cluster.onEntry = { _ in }
+        let offer = try shop.cluster.driver(passing: true, fenced: "n2").apply()
+        #expect(offer.text.contains("10 minutes ago"), "\(offer.text)")
+        #expect(shop.owner == nil)
+        let waiver = try #require(offer.seen.first?.waiver)
+        _ = try shop.cluster.driver(passing: true) { $0.accepted = Waivers([waiver]) }.apply()
+        #expect(shop.owner == FileHost("n1", isNew: true))
+    }
+
+    @Test func aServiceWithoutDataAsksNoNodeAboutItsFilesWhileItIsStopped() throws {
+        let shop = Shop()
+        shop.records.summary = LocalFileSummary(hasData: false)
+        var calls: [Int] = []
+        shop.cluster.onEntry = { [records = shop.records] entry in
+            guard entry.stage == 0, [.disableService, .startService, .stopService, .enableService].contains(entry.step)
+            else { return }
+            calls.append(records.calls.count)
+        }
+        try shop.handOver()
+        _ = try shop.cluster.driver().rollBack(nil)
+        try #require(calls.count == 8)
+        #expect(calls[0] == calls[3])
+        #expect(calls[4] == calls[7])
+    }
+
+    @Test func aMoveBetweenUpgradedNodesServesOnlyItsTarget() throws {
+        let shop = Shop(size: 3)
+        for _ in 0..<2 { _ = try shop.cluster.driver(passing: true).apply() }
+        let driver = shop.cluster.driver()
+        let state = try #require(driver.method as? CmanMethod).state
+        let services = state.cman.services
+        shop.cluster.onEntry = { _ in }
+        shop.records.calls = []
+        let actions =
+            state.copyingFilesAhead(of: services, from: "n1", to: "n3")
+            + state.copyingFiles(of: services, from: "n1", to: "n3") + state.settlingFiles(of: services, on: "n3")
+        try driver.run([Step(.remember, actions: actions, completedBy: [])])
+        #expect(shop.records.calls == ["copy ahead n1 n3", "copy n1 n3", "rest n1", "rest n2"])
+    }
+}

@@ -1,0 +1,92 @@
+import Glibc
+import LinuxRuntime
+import Testing
+import UpgradeDriver
+
+@testable import UpgradeWorkstation
+
+/// From the survey to the receiver's disk. lab/conversion/test_local_files.py has the laws of the scripts.
+@Suite(.enabled(if: geteuid() == 0, "the mock systems need root")) struct FileCopyTests {
+    private static let service = "service:till"
+    private static let listing = "cd /var; find lib/till spool/till lib/later -type f -exec cksum {} + | sort"
+
+    private let old = FileHost("oak", isNew: false)
+    private let new = FileHost("elm", isNew: true)
+
+    @Test func ordersAndJobsFollowTheServiceThereAndBack() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must(
+            """
+            put /var/spool/till/first 1; put /var/lib/till/ledger 1
+            printf '%s\\n' QUEUE=/var/spool/till LATER=/var/lib/later >> /etc/sysconfig/till
+            """
+        )
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        #expect(shop.new["/var/spool/till/first"] == nil)
+        let records = shop.across
+        let summary = try #require(try records.localFiles(of: Self.service))
+        #expect(summary.hasData)
+        let giver = try #require(summary.lastOwner)
+        _ = try records.copyFiles(of: Self.service, from: giver, to: new, isLast: false)
+        #expect(shop.new["/var/spool/till/first"] == nil)
+        try shop.oak.must(
+            """
+            echo 2 >> /var/lib/till/ledger; rm /var/spool/till/first; put /var/spool/till/second 2
+            put /var/lib/later/file 3; : > /boot.sh
+            """
+        )
+        let update = try records.copyFiles(of: Self.service, from: giver, to: new, isLast: true)
+        #expect(update.keeping == ["/var/lib/cluster-preparation/replaced"])
+        #expect(try shop.new.must(Self.listing) == shop.oak.must(Self.listing))
+        #expect(try shop.new.must("stat -c %U /var/lib/till/passwords.db") == "till\n")
+        #expect(try records.restFiles(of: Self.service, on: old, hasLeftSide: false).written.count == 1)
+
+        try shop.new.must("echo 3 >> /var/lib/till/ledger; put /var/spool/till/third 3; rm /var/lib/later/file")
+        _ = try records.copyFiles(of: Self.service, from: FileHolder(new, seenAt: 0), to: old, isLast: true)
+        #expect(try shop.oak.must(Self.listing) == shop.new.must(Self.listing))
+
+        try shop.new.must("echo 4 >> /var/lib/till/ledger")
+        try records.saveFiles(of: Self.service, from: new)
+        var saved = FileHolder(new, seenAt: 0)
+        saved.isSaved = true
+        _ = try records.copyFiles(of: Self.service, from: saved, to: old, isLast: true)
+        #expect(shop.oak["/var/lib/till/ledger"] == "1\n2\n3\n4\n")
+    }
+
+    @Test func theQueueOfALostNodeComesFromItsRecord() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must("put /var/spool/till/first 1; echo QUEUE=/var/spool/till >> /etc/sysconfig/till")
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        for withQueues in [false, true] {
+            _ = try shop.later.updateFiles(on: "elm", for: [Self.service], withQueues: withQueues)
+            #expect(shop.new["/var/spool/till/first"] == (withQueues ? "1\n" : nil))
+        }
+    }
+
+    @Test func aServiceWithOnlySettingsHasNoData() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must(": > /boot.sh; put /etc/init.d/till '#!/bin/sh' '. /etc/till.conf'; put /etc/till.conf A=1")
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.recorder.localFiles(of: Self.service)?.hasData == false)
+        try shop.oak.must("put /etc/till.conf A=2")
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.recorder.localFiles(of: Self.service)?.hasData == true)
+    }
+
+    @Test func aRecordThatLacksAServicesFileFails() throws {
+        var shop = try RecordedShop()
+        shop.recorder.store.reserve = 1 << 62
+        #expect(try shop.record(["oak"])["oak"]?.contains("no room") == true)
+        shop.recorder.store.reserve = 0
+        try shop.oak.must(
+            "put /usr/local/bin/tar '#!/bin/sh' '/usr/bin/tar \"$@\"' 'echo tar: a: Warning: Read error at byte 0 >&2'"
+        )
+        #expect(try shop.record(["oak"])["oak"]?.contains("Read error") == true)
+        try shop.oak.must(
+            #"rm /usr/local/bin/tar; put "$(printf '/var/lib/a\377')" 1; printf '/var/lib/a\377\n' >> /etc/init.d/till"#
+        )
+        #expect(try shop.record(["oak"])["oak"]?.contains("/var/lib/a?") == true)
+    }
+}
