@@ -205,12 +205,92 @@ process_mark() {
     printf %s "$markers $OCF_RESOURCE_INSTANCE" | cksum | cut -d ' ' -f 1
 }
 
-# Prints the ids of the marked processes, without zombies.
-processes() {
-    local mark pid
+# `su -` on Debian 12 drops both of those marks, and pam_systemd moves it to another control group. It keeps the timer
+# slack (prctl(2)), so each resource also claims one of its own, a few microseconds above the usual 50.
+slack_mark() {
+    local slack=$((50001 + $(process_mark) % 9973))
+    while :; do
+        ln -s "$OCF_RESOURCE_INSTANCE" "$markers/.slack.$slack" 2> /dev/null
+        [ -L "$markers/.slack.$slack" ] || return
+        [ "$(readlink "$markers/.slack.$slack")" != "$OCF_RESOURCE_INSTANCE" ] || break
+        slack=$((slack + 1))
+    done
+    echo $slack
+}
+
+# Prints the systemd units for which the agent or its script has a command that starts them. A verb in a variable may
+# be `start`. To look at what becomes active would also find the units that other resources start meanwhile.
+named_units() {
+    local files=("$agent")
+    [ "$type" != script ] || [ ! -f "${OCF_RESKEY_file%% *}" ] || files[1]=${OCF_RESKEY_file%% *}
+    LC_ALL=C awk '
+        function expanded(word,    name, done) {
+            while (match(word, /\$[{]?[A-Za-z_][A-Za-z0-9_]*[}]?/)) {
+                name = substr(word, RSTART, RLENGTH)
+                gsub(/[${}]/, "", name)
+                name = (name in values) ? values[name] : (name in ENVIRON) ? ENVIRON[name] : "$"
+                done = done substr(word, 1, RSTART - 1) name
+                word = substr(word, RSTART + RLENGTH)
+            }
+            return substr(done word, 1, 255)
+        }
+        function starts(verb) { return verb ~ /^(start|restart|reload-or-restart|\$.*)$/ }
+        function name_unit(name) { if (name !~ /^[0-9]$/ && name ~ /^[A-Za-z0-9_][A-Za-z0-9_.@:-]*$/) print name }
+        {
+            sub(/(^|[ \t])#.*/, ""); gsub(/["\047]/, ""); gsub(/[;&|()<>`]/, " ; ")
+            state = ""
+            for (i = 1; i <= NF; i++) {
+                word = expanded($i)
+                if (word == ";") state = ""
+                else if (state == "run" && sub(/^--unit=/, "", word)) name_unit(word)
+                else if (state == "run" && word ~ /^(-u|--unit)$/) name_unit(expanded($(++i)))
+                else if (word ~ /^-/) continue
+                else if (state == "verb") state = starts(word) ? "units" : ""
+                else if (state == "units") name_unit(word)
+                else if (word ~ /(^|\/)systemctl$/ && word !~ /=/) state = "verb"
+                else if (word ~ /(^|\/)systemd-run$/) state = "run"
+                else if (word ~ /(^|\/)(service|invoke-rc\.d)$/ && starts(expanded($(i + 2))))
+                    name_unit(expanded($(++i)))
+                else if (match(word, /^[A-Za-z_][A-Za-z0-9_]*=/))
+                    values[substr(word, 1, RLENGTH - 1)] = substr(word, RLENGTH + 1)
+            }
+        }' "${files[@]}" | sort -u
+}
+
+# Prints those of them that the start may come to own. One that runs already, or starts at boot, is the system's.
+idle_units() {
+    local unit
+    for unit in $(named_units); do
+        case $(systemctl is-enabled "$unit" 2> /dev/null) in enabled* | static) continue ;; esac
+        systemctl is-active --quiet "$unit" 2> /dev/null || echo "$unit"
+    done
+}
+
+# Usage: claim_units UNIT... A daemon of systemd has no mark, so its control group identifies it.
+claim_units() {
+    local unit
+    for unit in "$@"; do
+        systemctl show --property=Id --property=ActiveState "$unit" 2> /dev/null | awk -F = '
+            { values[$1] = $2 }
+            END { if (values["ActiveState"] ~ /^(active|activating|reloading)$/) print values["Id"] }
+        ' | grep '\.service$' >> "$units"
+    done
+}
+
+# Prints the files in /proc that show a process to be this resource's.
+marked_files() {
+    local mark slack
     mark=$(process_mark)
-    for pid in $(printf '%s\n' /proc/[0-9]*/{limits,environ} |
-        xargs grep -lsz -e "Max file locks  *$mark " -e "^RGMANAGER_MARK=$mark\$" | cut -d / -f 3 | sort -u); do
+    printf '%s\n' /proc/[0-9]*/{limits,environ} |
+        xargs grep -lsz -e "Max file locks  *$mark " -e "^RGMANAGER_MARK=$mark\$"
+    slack=$(slack_mark) && printf '%s\n' /proc/[0-9]*/timerslack_ns | xargs grep -lsx "$slack"
+    [ ! -s "$units" ] || printf '%s\n' /proc/[0-9]*/cgroup | xargs grep -lsF "$(sed 's,^,/,' "$units")"
+}
+
+# Prints the ids of this resource's processes, without zombies.
+processes() {
+    local pid
+    for pid in $(marked_files | cut -d / -f 3 | sort -u); do
         ! grep -qs '^State:.[^ZX]' "/proc/$pid"/task/*/status || echo "$pid"
     done
 }
@@ -225,6 +305,8 @@ call() {
             RGMANAGER_MARK=$(process_mark)
             export RGMANAGER_MARK
             ulimit -S -x "$RGMANAGER_MARK"
+            # Linux has this file since 4.6, and lets only a process itself write to it without CAP_SYS_NICE.
+            { slack=$(slack_mark) && echo "$slack" > /proc/self/timerslack_ns; } 2> /dev/null
         fi
         run "$1"
     ) >> "$log" 2>&1 9>&-
@@ -269,6 +351,8 @@ end_leftovers() {
     local pids
     checks_leftovers && [ -n "$(processes)" ] || return 0
     sleep 1
+    # systemd would otherwise start them again.
+    [ ! -s "$units" ] || xargs systemctl stop --no-block < "$units"
     # Only once, because a daemon may start programs in order to shut down.
     processes | xargs -r kill 2> /dev/null
     while pids=$(processes) && [ -n "$pids" ]; do
@@ -290,7 +374,8 @@ adapt_to_samba4() {
     done
 }
 
-# Waits for the services that share this resource, and counts those that have started it here.
+# Waits for the services that share this resource, and counts those that have started it here. They share `units` too,
+# the file with the units that it has started.
 count_other_users() {
     local other count=0
     mkdir -p "$markers"
@@ -301,9 +386,11 @@ count_other_users() {
             count=$((count + 1))
     done
     export OCF_RESKEY_RGMANAGER_meta_refcnt=$count
+    units=$markers/.units.$(process_mark)
 }
 
 start() {
+    local idle has_failed=
     prepare
     count_other_users
     # Before the start, so that one that fails half way is stopped too.
@@ -312,7 +399,11 @@ start() {
     # rgmanager's package had it, and the stock agents keep their pid files there.
     mkdir -p "${markers%/*}/cluster"
     [ "$type" != samba ] || adapt_to_samba4
-    if call start; then
+    idle=$(idle_units)
+    call start || has_failed=1
+    # shellcheck disable=SC2086
+    claim_units $idle
+    if [ -z "$has_failed" ]; then
         await_daemon
     else
         # mysql.sh gives its server one second to appear.
@@ -331,6 +422,7 @@ stop() {
     if [ "$type" != netfs ] || [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" = 0 ]; then call stop || has_failed=1; fi
     [ -z "$has_failed" ] || may_excuse_failed_stop || fail_call stop
     end_leftovers
+    [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" != 0 ] || rm -f "$units"
     rm -f "$marker" "$tracked"
 }
 
