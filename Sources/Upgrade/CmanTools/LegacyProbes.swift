@@ -23,11 +23,11 @@ extension ShellProbe {
             let path = [value("vg_name"), value("lv_name")].filter { !$0.isEmpty }.joined(separator: "/")
             self.init(["is_volume_active", path])
         case "drbd": self = StorageProbe.isPrimary(value("resource"))
-        case "script": self.init(["script_runs", value("file"), name, value("rgmanager_service")])
+        case "script": self.init([Self.scriptFunction, value("file"), name, value("rgmanager_service")])
         case "vm": self.init(["guest_runs", name])
         // generate_name_for_pid_file and generate_name_for_pid_dir in utils/config-utils.sh.
         case "apache", "mysql", "named", "openldap", "postgres-8", "samba", "tomcat-5", "tomcat-6":
-            self.init(["daemon_runs", "/var/run/cluster/\(type)/\(type):\(name)"])
+            self.init([Self.daemonFunction, "/var/run/cluster/\(type)/\(type):\(name)"])
         case "oracledb", "orainstance", "oradg": self.init(["process_runs", "ora_pmon_\(name) *"])
         case "oralistener":
             let anyCase = name.map { $0.isLetter ? "[\($0.lowercased())\($0.uppercased())]" : "\($0)" }.joined()

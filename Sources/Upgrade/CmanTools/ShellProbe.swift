@@ -4,7 +4,14 @@ import Reporting
 /// A question to a node's shell, which has a `ProbeAnswer`.
 package struct ShellProbe: RawRepresentable, Codable, Sendable, Hashable {
     package static let runsRgmanager = ShellProbe(["runs_rgmanager"])
+    package static let processFunction = "processes_live"
     static let agentFunction = "agent_runs"
+    static let scriptFunction = "script_runs"
+    static let daemonFunction = "daemon_runs"
+    /// These get their answer from the kernel or the hypervisor.
+    private static let directFunctions = [
+        "has_address", "is_mounted", "is_volume_active", "is_primary", "guest_runs", "process_runs",
+    ]
 
     /// The call of a function in resource_probes.sh or storage_probes.sh.
     package let rawValue: String
@@ -13,13 +20,37 @@ package struct ShellProbe: RawRepresentable, Codable, Sendable, Hashable {
 
     init(_ words: [String]) { rawValue = Shell.line(words) }
 
+    /// Whether `query` finds any process.
+    package init(processesOf query: ProcessQuery) { self.init([Self.processFunction] + query.arguments) }
+
     /// Only that of a `<script>` takes the exit status that means stopped.
     package func taking(_ status: Int32?) -> ShellProbe {
         guard let status, isOfScript else { return self }
         return ShellProbe(rawValue: "\(rawValue) \(status)")
     }
 
-    package var isOfScript: Bool { rawValue.hasPrefix("script_runs ") }
+    package var isOfScript: Bool { rawValue.hasPrefix("\(Self.scriptFunction) ") }
+    package var isOfProcesses: Bool { rawValue.hasPrefix("\(Self.processFunction) ") }
+
+    /// Whether its answer is only that of a script, an agent or a pid file.
+    var trustsAgent: Bool { !Self.directFunctions.contains { rawValue.hasPrefix("\($0) ") } }
+
+    /// The reverse of `Shell.line`, whose only escape is a quote between two quoted parts.
+    package var words: [String] {
+        var words = [""]
+        var (isQuoted, isEscaped) = (false, false)
+        for scalar in rawValue.unicodeScalars {
+            switch scalar {
+            case "'" where !isEscaped: isQuoted.toggle()
+            case "\\" where !isQuoted: isEscaped = true
+            case " " where !isQuoted: words.append("")
+            default:
+                words[words.count - 1].unicodeScalars.append(scalar)
+                isEscaped = false
+            }
+        }
+        return words
+    }
 
     package func command(text: String) -> ShellCommand {
         var command = ShellCommand(rawValue, text: text)

@@ -251,7 +251,7 @@ package final class ModelCluster: UpgradeSite {
         switch query {
         case .observe: return .report(report(of: node))
         case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .probeGroups,
-            .readMonitors, .readBridge, .readSample, .testStart, .checkRingNames:
+            .readMonitors, .readBridge, .readSample, .testStart, .checkRingNames, .readProcesses:
             return .failure(Obstacle(.stepFailed, "the model has no cman"))
         case .probeFencing:
             return .fencing(works: update.defect != .breaksFenceAgent || !update.nodes.contains(node.name))

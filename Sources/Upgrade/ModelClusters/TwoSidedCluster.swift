@@ -385,6 +385,9 @@ final class TwoSidedCluster: UpgradeSite {
             return .catalog(catalog)
         case .probeFencing: return .fencing(works: node.canFence)
         case .readDevices: return .devices(DeviceReport())
+        case .readProcesses(let query):
+            let daemons = node.active.filter { $0 == query.service.name.group }
+            return .processes(.init(boot: "\(node.id)", processes: daemons.map { .init(100, name: $0, start: 1) }))
         case .readSample: return .text("the sample of \(node.name)")
         case .testStart: return .testStart(.init(.passed, ""))
         case .checkRingNames: return .faults([])

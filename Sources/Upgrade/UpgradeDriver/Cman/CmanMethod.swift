@@ -124,6 +124,7 @@ final class CmanMethod: MethodProcedure {
             let run = HookRun(name: progress.cman.conversionRun, services: handover.services.map(\.name))
             try driver.call(.convertData, for: driver.require { try handover.storageNode() }, run: run, in: step)
         case .files(let action): try FileMove.perform(action, of: step, by: self, observed: observed)
+        case .noteProcesses(let names, let side): try noteProcesses(of: names, on: side, observed: observed())
         case .measureStorage:
             guard let sides = observed().cman, let index = step.stage else { return }
             var entry = DeviceChecks(snapshot: sides, site: site).measurement(of: index)

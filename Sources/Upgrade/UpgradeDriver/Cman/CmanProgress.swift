@@ -31,6 +31,7 @@ struct CmanProgress: Sendable {
     private(set) var handover: Handover?
     private(set) var failover = FailoverProgress()
     private(set) var disks = DiskLedger()
+    private(set) var processes = ProcessNotes()
     /// The handovers whose services may be missing from cluster.conf, and those that Pacemaker may have started.
     private(set) var removed: Set<Int> = []
     private(set) var released: Set<Int> = []
@@ -84,6 +85,7 @@ struct CmanProgress: Sendable {
     mutating func add(_ entry: JournalEntry) {
         failover.add(entry)
         disks.add(entry)
+        processes.add(entry)
         if entry.step == .shiftVotes {
             pendingVotes = entry.state == .done ? nil : entry.votes
             if entry.state == .done { votes = entry.votes }

@@ -42,7 +42,9 @@ struct CmanVisit {
             // Its other nodes may be fenced, and then it must not be given up.
             guard target != nil || !state.hasOldNode(service) && service.nodes.contains(node.name) else { return [] }
             let change: ShellChange = target.map { .relocate(service: name, to: $0.name) } ?? .disable(service: name)
-            return shell(change).when(.runs(service.name, on: node.name))
+            return (Action.notingProcesses(of: [service], on: .old) + shell(change)).when(
+                .runs(service.name, on: node.name)
+            )
         }
         // This copy goes into the snapshot, and must start nothing if that boots after a handover.
         var disarmed = state.revision
@@ -62,7 +64,8 @@ struct CmanVisit {
             ? visit.moveGates.keepsData(without: node) : started == [.relocate] ? state.latestCopies : []
         // Only now are the files of its services at rest.
         let rest = state.consent(to: node) + data + state.recorded(of: node)
-        let spared = gate(.stop, health + [.servicesRelocated, .marginOfBothSides] + rest)
+        let ended: [Check] = relocations.isEmpty || isFenced ? [] : [.relocatedProcessesEnded]
+        let spared = gate(.stop, health + [.servicesRelocated, .marginOfBothSides] + ended + rest)
         var steps = [Step(.stop, gates: [spared], actions: isFenced ? [] : stop)]
         if !relocations.isEmpty, !isFenced {
             let gates = [gate(.leave, [.shellAnswers, .cmanHealthy] + data + peersHaveDisks(on: .old))]

@@ -72,16 +72,25 @@ extension Check {
 
     static let stoppedByRgmanager = Check(
         "stopped-by-rgmanager",
-        requires: "no resource is active on an old node without rgmanager",
+        requires: "no resource or process of a service is active on an old node without rgmanager",
         remedy: "Stop the resource on the old node",
         phase: .probe
     ) { try $0.handover.activeOnOldNodes() }
 
+    /// rgmanager starts a service as soon as its script has returned, so this can only end a double run.
+    static let relocatedProcessesEnded = stoppedByRgmanager.variant { evaluation in
+        let (sides, node) = try (evaluation.sides, evaluation.node.name)
+        let processes = ServiceProcesses(snapshot: sides, site: evaluation.site, side: .old)
+        return sides.state.oldServices.filter { $0.nodes.contains(node) }.flatMap {
+            processes.remains(of: $0, on: [node])
+        }
+    }
+
     /// The checks that probe the resources report its findings.
     package static let stopKnown = Check(
         "stop-known",
-        requires: "each script, agent and tool says whether its resource has stopped",
-        remedy: "Repair the script or the tool",
+        requires: "each script, agent and tool says whether its resource has stopped, and its processes have ended",
+        remedy: "Repair the script or the tool, and end the processes",
         risk: "Can destroy data: a resource that may still run is started on the other side."
     )
 
@@ -118,10 +127,15 @@ extension Check {
 
     static let stoppedByPacemaker = Check(
         "stopped-by-pacemaker",
-        requires: "no resource is active on an upgraded node",
+        requires: "no resource or process of a service is active on an upgraded node",
         remedy: "Stop the resource on the upgraded node",
         phase: .probe
     ) { try $0.handover.activeOnNewNodes() }
+
+    /// Before Pacemaker starts services again that it may have stopped.
+    static let noRemainsBesidePacemaker = stoppedByPacemaker.variant {
+        try $0.handover.processes(on: .new).remainsBesidePacemaker(of: $0.handover.services)
+    }
 
     static let startedByRgmanager = Check(
         "started-by-rgmanager",

@@ -21,7 +21,7 @@ struct HandoverChecks {
 
     /// Each resource must be active on its owner and nowhere else, which also shows that its probe can be trusted.
     func disagreements() -> [Obstacle] {
-        probeOldNodes(for: services) { service, node in snapshot.oldOwner(of: service.name) == node }
+        probeOldNodes(for: services, awaitsEnd: false) { service, node in snapshot.oldOwner(of: service.name) == node }
     }
 
     /// In a rollback, a service that rgmanager has already started is where it belongs.
@@ -32,7 +32,7 @@ struct HandoverChecks {
         let restarted = services.filter { snapshot.holds(.isEnabled($0.name)) }.map {
             Obstacle(.cman, "rgmanager has not kept \($0.name) disabled: repeat the command").lasting(Self.lag)
         }
-        return restarted.isEmpty ? probeOldNodes(for: services) { _, _ in false } : restarted
+        return restarted.isEmpty ? probeOldNodes(for: services, awaitsEnd: true) { _, _ in false } : restarted
     }
 
     /// Without a service in cluster.conf, `clustat` does not show whether rgmanager runs.
@@ -168,7 +168,7 @@ struct HandoverChecks {
                 + snapshot.cluster.activity(on: node)
         }
         guard found.isEmpty else { return found }
-        return services.flatMap { service in
+        let active = services.flatMap { service -> [Obstacle] in
             let group = SystemChecks(snapshot: snapshot, site: site, accepted: []).group(of: service, with: nil)
             let query = NodeQuery.probeGroups(GroupProbe([group], .state))
             return site.ask(query, on: newNodes(for: service), for: \.asProbes).flatMap { answer in
@@ -177,6 +177,11 @@ struct HandoverChecks {
                 }
             }
         }
+        return active + processes(on: .new).remainsBesidePacemaker(of: self.services)
+    }
+
+    func processes(on side: ClusterSide) -> ServiceProcesses {
+        ServiceProcesses(snapshot: snapshot, site: site, side: side)
     }
 
     static func failedStop(of resource: String, on node: String) -> Obstacle {
@@ -249,20 +254,38 @@ struct HandoverChecks {
 
     private var startingClones: [CmanPlan.Service] { storage.clones.filter(state.hasNewNode) }
 
-    private func probeOldNodes(for services: [CmanPlan.Service], isActive: (CmanPlan.Service, String) -> Bool)
-        -> [Obstacle]
-    {
-        services.flatMap { service in
+    /// With `awaitsEnd`, the services have just been stopped, and their processes get as long as the gate waits.
+    private func probeOldNodes(
+        for services: [CmanPlan.Service],
+        awaitsEnd: Bool,
+        isActive: (CmanPlan.Service, String) -> Bool
+    ) -> [Obstacle] {
+        let kernels = processes(on: .old)
+        return services.flatMap { service -> [Obstacle] in
             let nodes = state.oldNodes.map(\.name).filter(service.nodes.contains)
-            return site.ask(.probeByShell(service.probes), on: nodes, for: \.asAnswers).flatMap { answer in
+            var probes = service.probes
+            if nodes.contains(where: { !isActive(service, $0) }) {
+                probes[ServiceProcesses.label] = kernels.probe(for: service)
+            }
+            return site.ask(.probeByShell(probes), on: nodes, for: \.asAnswers).flatMap { answer -> [Obstacle] in
                 let expected = ProbeAnswer(isActive(service, answer.node))
                 return [answer].obstacles { results in
                     let surprises = service.probes.keys.sorted().filter { results[$0] != expected }
-                    return surprises.filter { results[$0] != .yes || !isShared($0, of: service, on: answer.node) }
+                        .filter { results[$0] != .yes || !isShared($0, of: service, on: answer.node) }
                         .map { surprise(results[$0] ?? .absent, from: $0, of: service, instead: expected) }
+                    guard expected == .no, results[ServiceProcesses.label] != .no else { return surprises }
+                    let remains = kernels.remains(of: service, on: [answer.node])
+                    if !remains.isEmpty, let change = change(of: service) { return [change] }
+                    return surprises + remains.map { awaitsEnd ? $0 : $0.lasting(Self.lag) }
                 }
             }
         }
+    }
+
+    private func change(of service: CmanPlan.Service) -> Obstacle? {
+        guard snapshot.rgmanager[service.name]?.state == .changing else { return nil }
+        let text = "rgmanager is starting or stopping \(service.name): wait for it"
+        return Obstacle(.cman, text).found(by: .stoppedByRgmanager)
     }
 
     /// Whether another service that runs on `node` has the same script, share or application, and so keeps it active.
@@ -280,11 +303,7 @@ struct HandoverChecks {
         of service: CmanPlan.Service,
         instead expected: ProbeAnswer
     ) -> Obstacle {
-        guard snapshot.rgmanager[service.name]?.state != .changing else {
-            return Obstacle(.cman, "rgmanager is starting or stopping \(service.name): wait for it").found(
-                by: .stoppedByRgmanager
-            )
-        }
+        if let change = change(of: service) { return change }
         let subject = "\(resource) of \(service.name)"
         if let cause = answer.cause {
             let fault = "\(subject) does not say whether it runs"

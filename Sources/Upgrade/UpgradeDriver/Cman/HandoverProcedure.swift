@@ -26,7 +26,7 @@ struct HandoverProcedure {
             step(
                 .disableService,
                 gates: [gate(.handover, [.cmanHealthy, .newSideHealthy] + fencing)],
-                actions: files(.noteOwners, to: .new) + disabling
+                actions: files(.noteOwners, to: .new) + Action.notingProcesses(of: services, on: .old) + disabling
             ),
             state.publishing(step(.removeService, gates: [gate(.release, [.stoppedByRgmanager])])),
         ]
@@ -104,7 +104,8 @@ struct HandoverProcedure {
                     Action.each(.cman(.endStarts(group: $0.group)), on: state.newNodes)
                 }
             }
-            steps.append(step(.stopService, actions: files(.noteOwners, to: .old) + stops))
+            let notes = files(.noteOwners, to: .old) + Action.notingProcesses(of: services, on: .new)
+            steps.append(step(.stopService, actions: notes + stops))
         }
         steps += state.copyingFiles(of: index, to: .old)
         if isRemoved {
@@ -136,10 +137,11 @@ struct HandoverProcedure {
     /// Ends a return without a start in rgmanager. Once the old side has got anything back, the handover begins again.
     var cancellation: [Step] {
         if current?.hasOnlyStopped == true {
+            let ended: [Check] = hasStarted(.stopService) ? [.noRemainsBesidePacemaker] : []
             return [
                 step(
                     .cancelRollback,
-                    gates: [gate(.release, [.newSideHealthy] + devicesReleased(by: .old, .mounts))],
+                    gates: [gate(.release, [.newSideHealthy] + ended + devicesReleased(by: .old, .mounts))],
                     actions: (isDone(.stopService) ? files(.last, to: .new) : []) + starts + files(.settle, to: .new)
                 )
             ]

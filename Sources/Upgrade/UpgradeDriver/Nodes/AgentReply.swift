@@ -42,6 +42,7 @@ package enum AgentReply: Codable, Sendable {
     case testStart(TestStart.Result)
     case faults([String])
     case devices(DeviceReport)
+    case processes(ProcessList)
     case listeners([Listener])
     case rounds([PortRound])
     case units([SystemService])
@@ -75,6 +76,7 @@ package enum AgentReply: Codable, Sendable {
     package var asAnswers: [String: ProbeAnswer]? { if case .answers(let value) = self { value } else { nil } }
     package var asFacts: ServiceFacts? { if case .facts(let value) = self { value } else { nil } }
     package var asDevices: DeviceReport? { if case .devices(let value) = self { value } else { nil } }
+    var asProcesses: ProcessList? { if case .processes(let value) = self { value } else { nil } }
     package var asListeners: [Listener]? { if case .listeners(let value) = self { value } else { nil } }
     package var asRounds: [PortRound]? { if case .rounds(let value) = self, !value.isEmpty { value } else { nil } }
     var asTestStart: TestStart.Result? { if case .testStart(let value) = self { value } else { nil } }

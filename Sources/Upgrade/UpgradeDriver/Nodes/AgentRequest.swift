@@ -26,11 +26,12 @@ package enum NodeQuery: Codable, Sendable {
     case readFile(path: String)
     case readCIB
     case readCatalog
-    /// The node's shell answers these eight, without the agent. The probes are those of `CmanPlan.Service`.
+    /// The node's shell answers these nine, without the agent. The probes are those of `CmanPlan.Service`.
     case observeCman
     case probeByShell([String: ShellProbe])
     case readFacts(ServiceStorage)
     case readDevices(DeviceQuery)
+    case readProcesses(ProcessQuery)
     case readMySQLServers
     case readListeners(mounts: [String])
     case probePorts([PortTarget])

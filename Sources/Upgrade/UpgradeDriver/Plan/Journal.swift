@@ -63,6 +63,8 @@ package struct JournalEntry: Codable, Sendable {
     var restingDisks: [String: DiskMark]?
     var bans: [CIBSetting]?
     var hasOpenProof: Bool?
+    /// With `remember`: the processes of services that are about to stop.
+    var processes: [ProcessNote]?
     /// The latest `config_version` of cluster.conf, at the beginning of a visit or a handover.
     var configVersion: Int?
     /// With the `begin` of a rollback: whether the node still has its original packages and sources.

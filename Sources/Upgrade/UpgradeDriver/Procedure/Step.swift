@@ -135,6 +135,8 @@ indirect enum Action: Sendable {
     /// Journals the contents of the disks that only the step's node uses.
     case noteRestingDisks
     case files(FileAction)
+    /// Journals the processes of these services, whose end a later gate awaits.
+    case noteProcesses([String], on: ClusterSide)
     /// Leaves the node in service if the step's hook has found nothing to install.
     case skipIfIdle
     /// Ends the run, so that the administrator can do the work of a hook that the site does not have.

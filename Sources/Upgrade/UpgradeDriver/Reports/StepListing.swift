@@ -139,7 +139,7 @@ package struct StepListing: Encodable, Sendable {
             } + listing([ban], if: "an upgraded node does not see that")
         case .files(let action): return action.text.map { [Command(place: .workstation, command: $0)] } ?? []
         case .saveCIB, .skipIfIdle, .manual, .measureStorage, .markDisks, .markDisksOfMove, .reportDisks,
-            .noteRestingDisks:
+            .noteRestingDisks, .noteProcesses:
             return []
         case .when(let condition, let action):
             return commands(of: action, on: node, in: plan).map { command in

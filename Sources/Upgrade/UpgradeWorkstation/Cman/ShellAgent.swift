@@ -12,6 +12,7 @@ struct ShellAgent: Sendable {
         case probe([String: ShellProbe])
         case facts(ServiceStorage)
         case devices(DeviceQuery)
+        case processes(ProcessQuery)
         case mysqlServers
         case listeners(mounts: [String])
         case ports([PortTarget])
@@ -25,6 +26,7 @@ struct ShellAgent: Sendable {
             case .query(.probeByShell(let commands)): self = .probe(commands)
             case .query(.readFacts(let storage)): self = .facts(storage)
             case .query(.readDevices(let query)): self = .devices(query)
+            case .query(.readProcesses(let query)): self = .processes(query)
             case .query(.readMySQLServers): self = .mysqlServers
             case .query(.readListeners(let mounts)): self = .listeners(mounts: mounts)
             case .query(.probePorts(let targets)): self = .ports(targets)
@@ -53,11 +55,13 @@ struct ShellAgent: Sendable {
             switch request {
             case .observe: return .init(.cman(try observe()), log: log)
             case .probe(let probes):
-                let answers = try shell.ask(probes.map { $1.command(text: "the probe of \($0)") }).map(\.verdict)
+                let commands = probes.map { $1.completeCommand(text: "the probe of \($0)") }
+                let answers = try shell.ask(commands).map(\.verdict)
                 return .init(.answers(Dictionary(uniqueKeysWithValues: zip(probes.keys, answers))), log: log)
             case .facts(let storage):
                 return .init(.facts(ServiceFacts(of: storage, answers: try shell.ask(storage.queries))), log: log)
             case .devices(let query): return .init(.devices(try devices(query)), log: log)
+            case .processes(let query): return .init(.processes(try shell.processes(query)), log: log)
             case .mysqlServers: return .init(.text(try shell.ask([MySQLServers.query])[0].output), log: log)
             case .listeners(let mounts): return .init(.listeners(try shell.listeners(mounts: mounts)), log: log)
             case .ports(let targets): return .init(.rounds(try shell.probe(targets, from: node)), log: log)
