@@ -29,8 +29,8 @@ class Command:
     def words(self) -> list[str]:
         verb, *options = self.text.split()
         if verb == "plan":
-            answer = "--old-programs-may-open-data=yes"
-            return [verb, "--ssh=root@node1", "--output=plan", "--seeds=0", answer, PATIENCE, *options]
+            answers = ["--old-programs-may-open-data=yes", "--accept=archived"]
+            return [verb, "--ssh=root@node1", "--output=plan", "--seeds=0", *answers, PATIENCE, *options]
         return [verb, "plan", "--json", "--settle=0", PATIENCE, *options]
 
 

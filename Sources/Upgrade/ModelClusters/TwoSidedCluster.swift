@@ -60,6 +60,7 @@ final class TwoSidedCluster: UpgradeSite {
     var editProbe: (Node, String, inout ProbeResult) -> Void = { _, _, _ in }
     var facts = ServiceFacts()
     var savedSystems: (any SystemRecords)?
+    var archives: (any NodeArchives)?
     /// The result of the hook `convert-data`.
     var conversion: (Node, HookRun) -> HookResult = { _, _ in .succeeded(HookOutput()) }
     /// The resources that a target-role of their own keeps stopped.
@@ -207,6 +208,7 @@ final class TwoSidedCluster: UpgradeSite {
     // MARK: UpgradeSite
 
     func systemRecords() -> (any SystemRecords)? { savedSystems }
+    func nodeArchives() -> (any NodeArchives)? { archives }
 
     func watchSilence(_ listener: SilenceListener?) { silenceListener = listener }
     func slowestQuery(since time: Double) -> NodeActivity? { slowest }

@@ -79,12 +79,12 @@ import Testing
         #expect(cluster.active(onNew: true) == all && records.calls.isEmpty)
     }
 
-    @Test func everyPromptSaysThatTheRecordIsNoBackup() throws {
+    @Test func everyPromptNamesThePreparation() throws {
         cluster.hooks = []
         let driver = cluster.driver()
         for node in cluster.plan.nodes {
             let text = driver.waitingOutcome(for: .upgradeSystem, node: node).remedy ?? ""
-            #expect(["no backup", "/opt/large", "/plan/systems/\(node.name)"].allSatisfy { text.contains($0) })
+            #expect(text.contains("/plan/systems/\(node.name)"))
         }
     }
 }

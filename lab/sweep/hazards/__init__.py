@@ -32,11 +32,13 @@ WITHOUT_TOOLS = {
     "wire": "the agent captures the packets",
 }
 """The checks whose result no tool of a node decides."""
+BROKEN_ELSEWHERE = {"archived": "lab/tests/test_node_archives.py"}
+"""The checks that would read a node's whole root in each trial, and the tests that break their tools instead."""
 
 
 def omissions(manual: str) -> list[str]:
     """What keeps the sweep from covering exactly the checks that `manual` lists."""
     checks = set(re.findall(r"^## `?([\w-]+)", manual, re.MULTILINE))
-    known = {hazard.check for hazard in HAZARDS.values()} | WITHOUT_TOOLS.keys()
+    known = {hazard.check for hazard in HAZARDS.values()} | WITHOUT_TOOLS.keys() | BROKEN_ELSEWHERE.keys()
     missing = [f"the check {name} has no hazard: add one in lab/sweep/hazards" for name in sorted(checks - known)]
     return missing + [f"there is no check {name}: remove it from lab/sweep/hazards" for name in sorted(known - checks)]

@@ -128,7 +128,7 @@ extension CmanMethod: MethodAdvice {
 
     var remainingTasks: [String] {
         cman.services.flatMap(\.databaseTasks) + unprovenPlacements.map { "\($0) Test a move there." }
-            + state.tasksAfterWaivedDisks + tasksAfterBridge + tasksAfterRecords
+            + state.tasksAfterWaivedDisks + tasksAfterBridge + tasksAfterRecords + tasksAfterArchives
     }
 
     private var tasksAfterRecords: [String] {

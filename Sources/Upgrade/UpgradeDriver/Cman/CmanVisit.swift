@@ -255,7 +255,11 @@ struct CmanVisit {
 
     private func systemStep(_ id: UpgradeStep, _ hook: Hook) -> Step {
         var step = visit.systemStep(id, hook)
-        step.gates = [gate(.stop, [.outOfBothSides]), gate(.system, visit.moveGates.canErase)]
+        let archives = hook != .snapshot && state.archivesSystem(of: node, for: visit.purpose, hooks: visit.hooks)
+        // The archive may take hours, so the cluster is judged after it.
+        step.gates =
+            [gate(.stop, [.outOfBothSides])] + (archives ? [gate(.system, [.archived])] : [])
+            + [gate(.system, visit.moveGates.canErase)]
         return step
     }
 }

@@ -5,7 +5,7 @@ extension Check {
     static let ofSides: [Check] = [
         .cmanAnswers, .cmanHealthy, .quorumLowered, .quorumDisk, .quorumServer, .clusterConf, .published, .served,
         .oneVersion, .fencingIdle, .proxiesAdmitted, .bridgeSpared, .joinedCman, .departed, .recorded, .prepared,
-        .ringAddress, .votesAsDue, .rgmanagerRuns,
+        .archived, .ringAddress, .votesAsDue, .rgmanagerRuns,
     ]
 
     static let cmanAnswers = Check(

@@ -133,17 +133,11 @@ extension GateEvaluation {
 
 extension CmanMethod {
     func preparation(of node: UpgradePlan.Node) -> (before: String, after: String)? {
-        guard let records = try? site.systemRecords() else { return nil }
+        let files = whereabouts(ofFilesOn: node)
+        guard let records = try? site.systemRecords() else { return (files, "") }
         let directory = Shell.word(records.directory(of: node.name))
-        let record =
-            switch try? records.omissions(of: node.name) {
-            case nil: "There is no record of it"
-            case let paths? where paths.isEmpty: "Its record is no backup"
-            case let paths?:
-                "Its record is no backup, and has left out \(Phrase.shortList(paths)) (see its left-out.txt)"
-            }
         return (
-            "\(record). Back it up now.\n",
+            files,
             "Copy \(directory) to the new system, read its prepare.sh, and run that with sh as root.\n"
         )
     }

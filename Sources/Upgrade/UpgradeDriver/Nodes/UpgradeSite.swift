@@ -44,6 +44,8 @@ package protocol UpgradeSite {
     func save(cib: String, as name: String) throws -> String
     /// Nil unless the plan keeps any.
     func systemRecords() throws -> (any SystemRecords)?
+    /// Nil unless the plan is a move from cman.
+    func nodeArchives() throws -> (any NodeArchives)?
     func report(_ event: DriverEvent)
 }
 
@@ -107,6 +109,8 @@ extension UpgradeSite {
     package func watchPorts(_ endpoints: [Endpoint], from nodes: [String]) -> [PortRound] { [] }
 
     package func systemRecords() -> (any SystemRecords)? { nil }
+
+    package func nodeArchives() -> (any NodeArchives)? { nil }
 
     package func slowestQuery(since time: Double) -> NodeActivity? { nil }
 

@@ -50,7 +50,7 @@ extension Driver {
             .waiting,
             "\(node?.name ?? "The node") has left the cluster, and there is no hook \(hook.rawValue).",
             node: node?.name,
-            remedy: "\(preparation?.before ?? precaution)\(task)\(reboot). \(identity)\n"
+            remedy: "\(preparation?.before ?? "")\(precaution)\(task)\(reboot). \(identity)\n"
                 + "\(preparation?.after ?? "")Then repeat the command with --system-done."
                 + cancellationAdvice
         )

@@ -3,8 +3,8 @@ import UpgradeDriver
 
 /// The questions of `plan`. They come last, so that nobody answers them for a plan that fails.
 extension CmanPlanner {
-    func askQuestions() {
-        let questions = [questionAboutOldPrograms].compactMap(\.self)
+    func askQuestions() throws {
+        let questions = try [questionAboutOldPrograms, questionAboutBackup()].compactMap(\.self)
         guard !questions.isEmpty else { return }
         let answers = request.dialogue?(questions) ?? questions.map { _ in nil }
         for (open, answer) in zip(questions, answers) {

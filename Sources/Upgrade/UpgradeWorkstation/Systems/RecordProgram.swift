@@ -4,7 +4,7 @@ import UpgradeDriver
 
 /// The Python programs in Scripts. They reach a node as arguments, and so leave no file there.
 enum RecordProgram {
-    case oldSurvey, oldFiles, newSurvey, newFiles, fileCopy
+    case oldSurvey, oldFiles, newSurvey, newFiles, fileCopy, archive
 
     /// In the order of their imports. The last one has `main`.
     private var modules: [String] {
@@ -22,6 +22,11 @@ enum RecordProgram {
             Self.oldFiles.modules + [
                 "file_rules", EmbeddedFiles.file_rules_py, "file_index", EmbeddedFiles.file_index_py,
                 "file_delivery", EmbeddedFiles.file_delivery_py, "file_copy", EmbeddedFiles.file_copy_py,
+            ]
+        case .archive:
+            common + [
+                "old_packages", EmbeddedFiles.old_packages_py, "local_disks", EmbeddedFiles.local_disks_py,
+                "old_archive", EmbeddedFiles.old_archive_py,
             ]
         case .newFiles: common + ["new_files", EmbeddedFiles.new_files_py]
         case .newSurvey: Self.newFiles.modules + ["new_survey", EmbeddedFiles.new_survey_py]

@@ -17,6 +17,7 @@ package final class PlanDirectory {
         "members.txt*", "renumbered-*", "reload-*", "rehearsal.html*", "current-step.json*", commandLog,
         "bridge*", "services.json*", "plan-report.*", "availability.json*", "outages.json*", "report.*",
         "last-findings.txt*", "install-*agents.sh*", ShippedHooks.directoryName, RecordStore.name,
+        NodeArchiver.name,
     ]
 
     /// Absolute, and without links.

@@ -215,11 +215,30 @@ package final class Workstation: UpgradeSite {
             document: ClusterConfDocument(bytes: directory.content(of: cman.clusterConf), file: cman.clusterConf.name),
             cib: CIBElement(String(decoding: directory.content(of: cib), as: UTF8.self))
         )
-        return SystemRecorder(plan: plan, store: RecordStore(in: directory.path), services: services) { [self] name in
-            let session = shellSession(to: name)
-            let stream = NodeStream { try session.connect(NodeStream.launcher) }
-            return SystemRecorder.Access(shell: shellAgent(on: name).shell, stream: stream)
-        }
+        return SystemRecorder(
+            plan: plan,
+            store: RecordStore(in: directory.path),
+            services: services,
+            access: access(to:)
+        )
+    }
+
+    package func nodeArchives() throws -> (any NodeArchives)? { try archiver() }
+
+    func archiver() throws -> NodeArchiver? {
+        guard let cman else { return nil }
+        let text = try directory.content(of: cman.clusterConf)
+        let shared = try ExcludedStorage(
+            of: cman,
+            document: ClusterConfDocument(bytes: text, file: cman.clusterConf.name)
+        )
+        return NodeArchiver(plan: hookRunner.plan.id, in: directory.path, shared: shared, access: access(to:))
+    }
+
+    private func access(to name: String) -> SystemRecorder.Access {
+        let session = shellSession(to: name)
+        let stream = NodeStream { try session.connect(NodeStream.launcher) }
+        return SystemRecorder.Access(shell: shellAgent(on: name).shell, stream: stream)
     }
 
     private func line(_ request: AgentRequest, for name: String) throws -> [UInt8] {
