@@ -12,6 +12,7 @@ from lab.legacy.rgmanager import AGENT
 from lab.legacy.system import Generation
 from lab.migration import systemd
 from lab.migration.configuration import DISK, SERVICES
+from lab.old_python import old_python
 
 GUEST = Path(__file__).parent / "guest"
 DEVICE_MAPPER = "/usr/libexec/device-mapper.so"
@@ -89,7 +90,9 @@ def system(installed: Installation, generation: Generation | None) -> System:
     """Debian 12 dressed as an old generation, or else Debian 13 with systemd."""
     plain = installed.system(upgraded=generation is None, old_wire=False)
     layers = [installed.directory / name for name in ("driver", "services", generation or systemd.ROOT)]
-    return replace(plain, root=plain.root if generation else _new_root(installed), layers=(*plain.layers, *layers))
+    if generation:
+        return replace(plain, layers=(*plain.layers, *layers), binds=(*plain.binds, old_python().parent.parent))
+    return replace(plain, root=_new_root(installed), layers=(*plain.layers, *layers))
 
 
 def with_applications(installed: Installation, plain: System) -> System:

@@ -28,6 +28,7 @@ from lab.migration import configuration, systemd
 from lab.migration.cases import Case
 from lab.migration.configuration import SERVICES, public_address
 from lab.migration.installation import system
+from lab.old_python import old_python
 
 PERIOD = 0.1
 NOT_ON_OLD_SYSTEMS = ("/usr/bin/ringbridge", "/usr/bin/systemctl", "/usr/bin/python3", "/usr/sbin/cibadmin")
@@ -160,8 +161,7 @@ class Site(Cluster):
 
     def start_old_system(self, node: Server) -> None:
         """Gives a node that has just booted the stand-ins."""
-        # The old systems have Python 2 under this name.
-        node.host.path("/usr/bin/python").symlink_to(node.host.path("/usr/bin/python3").readlink())
+        node.host.path("/usr/bin/python").symlink_to(old_python())
         for path in NOT_ON_OLD_SYSTEMS:
             node.host.path(path).unlink()
         cman = Cman(node.host, self.case.generation, program(self.installation), self._ccsds)

@@ -35,25 +35,39 @@ final class MockSystem {
         chmod 755 .
         """
 
+    /// The driver prefers `python3`, so Python 2 takes that name. The record ignores these places.
+    private static let oldEntry = """
+        mkdir -p "$0/usr/src" "$0/dev/bin" && mount --bind -o ro "${2%/*/*}" "$0/usr/src" || exit
+        [ -L "$0/dev/bin/python3" ] || ln -s "/usr/src/bin/${2##*/}" "$0/dev/bin/python3"
+        set -- "PATH=/dev/bin:\\$PATH; $1"
+        \(entry)
+        """
+
     private let folder: TemporaryFolder
+    private let oldPython: String?
 
     var root: String { folder.path }
 
-    init(_ setup: String) throws {
+    /// The driver's scripts run under Python 2 on a system that `isOld`, if this host has it.
+    init(_ setup: String, isOld: Bool = false) throws {
+        oldPython = isOld ? OldPython.path : nil
         folder = try TemporaryFolder()
         _ = try ClusterTool.output(of: "sh", ["-ec", Self.installation, root], timeout: .seconds(120))
         try must(setup)
     }
 
     var access: SystemRecorder.Access {
-        let root = root
+        let (root, python) = (root, oldPython)
         let shell = NodeShell { script, _, timeout in
             var output = AgentOutput()
-            let text = (try? ClusterTool.output(of: "unshare", Self.entering(root, script), timeout: timeout)) ?? ""
+            let arguments = Self.entering(root, script, oldPython: python)
+            let text = (try? ClusterTool.output(of: "unshare", arguments, timeout: timeout)) ?? ""
             try? Array(text.utf8).withUnsafeBytes { try output.append($0) }
             return if case .response(let response) = output.next() { response.reply } else { .done }
         }
-        let stream = NodeStream { try AgentConnection("/usr/bin/unshare", Self.entering(root, NodeStream.launcher)) }
+        let stream = NodeStream {
+            try AgentConnection("/usr/bin/unshare", Self.entering(root, NodeStream.launcher, oldPython: python))
+        }
         return SystemRecorder.Access(shell: shell, stream: stream)
     }
 
@@ -83,7 +97,9 @@ final class MockSystem {
         _ = try ClusterTool.output(of: "cp", ["-rT", directory, "\(root)/tmp/copy"], timeout: .seconds(120))
     }
 
-    private static func entering(_ root: String, _ script: String) -> [String] {
-        ["--mount", "--uts", "--net", "--pid", "--kill-child", "sh", "-c", entry, root, script]
+    private static func entering(_ root: String, _ script: String, oldPython: String? = nil) -> [String] {
+        let namespaces = ["--mount", "--uts", "--net", "--pid", "--kill-child", "sh", "-c"]
+        guard let oldPython else { return namespaces + [entry, root, script] }
+        return namespaces + [oldEntry, root, script, oldPython]
     }
 }

@@ -87,8 +87,8 @@ struct RecordedShop {
     private let folder: TemporaryFolder
 
     init(manager: String = "dnf") throws {
-        let oak = try MockSystem("\(Self.oldSystem)\n\(Self.ownership)")
-        let elm = try MockSystem(Self.oldSystem)
+        let oak = try MockSystem("\(Self.oldSystem)\n\(Self.ownership)", isOld: true)
+        let elm = try MockSystem(Self.oldSystem, isOld: true)
         let new = try MockSystem(Self.newSystem + (manager == "apt" ? "\nmkdir /var/lib/dpkg" : ""))
         self.oak = oak
         self.elm = elm
