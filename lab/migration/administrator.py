@@ -25,6 +25,7 @@ CLIENT_PATIENCE = 10
 LEFTOVERS = (
     "ls -d /etc/ringbridge/* /etc/systemd/system/ringbridge* /etc/systemd/system/*/ringbridge*"
     " /opt/ringbridge-upgrade /var/lib/ringbridge-upgrade/* /var/lib/ringbridge/* /run/ringbridge/*"
+    " /etc/rc?.d/*ringbridge* /etc/cluster/*ringbridge*"
 )
 NEW_UNITS = ("corosync.service", "pacemaker.service")
 RUNNING_UNITS = "systemctl list-units --plain --no-legend 'ringbridge*' | cut -d ' ' -f 1"

@@ -20,6 +20,8 @@ class Course(StrEnum):
     SILENT_NODE = "silent-node"
     HUNG_NODE = "hung-node"
     DEAD_NODE = "dead-node"
+    RETURNING_NODE = "returning-node"
+    RETURNING_UPGRADED_NODE = "returning-upgraded-node"
     KILLED_DRIVER = "killed-driver"
     DEATH_BETWEEN_HANDOVERS = "death-between-handovers"
     LATE_CCSD = "late-ccsd"
@@ -108,6 +110,7 @@ FOR_BOTH_METHODS = (
     Course.FAILED_STOP,
     Course.SILENT_NODE,
     Course.DEAD_NODE,
+    Course.RETURNING_NODE,
     Course.KILLED_DRIVER,
 )
 STORAGE = Case(Generation.RHEL6, 2, Course.UPGRADE, has_storage=True, is_measured=True)
@@ -136,6 +139,7 @@ CASES = {
     "two-links-bridge-rollback": Case(Generation.RHEL4, 3, Course.ROLLBACK, has_second_link=True),
     "kernel-cutover-rollback": Case(Generation.RHEL4, 2, Course.ROLLBACK),
     "rhel5-killed-publisher": Case(Generation.RHEL5, 3, Course.KILLED_PUBLISHER),
+    "cutover-returning-upgraded-node": Case(Generation.RHEL6, 2, Course.RETURNING_UPGRADED_NODE),
     "cutover-hung-node": Case(Generation.RHEL6, 2, Course.HUNG_NODE),
     **{f"votes-{fault}": Case(Generation.RHEL4, fault.nodes, Course.UPGRADE, vote_fault=fault) for fault in VoteFault},
     "one-node": Case(Generation.RHEL6, 1, Course.UPGRADE),

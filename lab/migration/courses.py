@@ -11,7 +11,7 @@ from lab.driver.administrator import DIRECTORY
 from lab.driver.command import WORKING_DIRECTORY, Line
 from lab.driver.server import Server
 from lab.harness import LaboratoryError
-from lab.migration import failover, handover_faults, publication_faults, vote_faults
+from lab.migration import failover, handover_faults, publication_faults, returning_nodes, vote_faults
 from lab.migration.administrator import IMPATIENT, Administrator, Reaction, Stuck, expect, stop_at
 from lab.migration.bridge_faults import BridgeFaults, note_votes
 from lab.migration.cases import Course
@@ -59,7 +59,9 @@ def _move(administrator: Administrator, course: Course, crossings: int = 0) -> N
         administrator.checkpoint(upgraded=True, crossings=crossings + 1)
     if course in (Course.DEAD_NODE, Course.KILLED_PUBLISHER, Course.RESET_WHILE_PUBLISHING):
         return
-    if course is Course.ROLLBACK:
+    if course in (Course.ROLLBACK, Course.RETURNING_NODE, Course.RETURNING_UPGRADED_NODE):
+        if course is Course.RETURNING_UPGRADED_NODE:
+            returning_nodes.boot_upgraded_node(administrator)
         expect(administrator.drive("rollback"), outcome="rolled-back")
         administrator.checkpoint(upgraded=False, crossings=crossings + 2)
     else:
@@ -95,6 +97,10 @@ def _stages(administrator: Administrator, react: Reaction | None) -> tuple[Stage
     """The first node, and all up to the point of no return."""
     match course := administrator.site.case.course:
         case Course.UPGRADE | Course.ROLLBACK | Course.SECOND_ATTEMPT:
+            return _apply, _apply
+        case Course.RETURNING_NODE:
+            return _apply, returning_nodes.boot_old_node
+        case Course.RETURNING_UPGRADED_NODE:
             return _apply, _apply
         case Course.FAILED_START | Course.FAILED_STOP:
             return _apply, partial(handover_faults.fail_action, is_start=course is Course.FAILED_START)

@@ -197,7 +197,8 @@ class Site(Cluster):
     def init_script_loop(self) -> str:
         """Starts the enabled init scripts of an old system."""
         names = " ".join(self.case.generation.init_scripts)
-        return f"for name in {names}; do ! chkconfig $name || /etc/init.d/$name start; done"
+        early = 'for script in /etc/rc3.d/S1*; do [ ! -x "$script" ] || "$script" start; done'
+        return f"{early}; for name in {names}; do ! chkconfig $name || /etc/init.d/$name start; done"
 
     def run_init_scripts(self, node: Server) -> Output:
         """Completes the boot of an old system."""

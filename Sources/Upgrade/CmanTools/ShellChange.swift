@@ -25,6 +25,12 @@ package enum ShellChange: Codable, Sendable {
     case storage(StorageChange)
     case stopQuorumDisk
     case startQuorumDisk(QuorumDaemon)
+    case installBootCheck(BootCheck)
+    /// Only its settings.
+    case updateBootCheck(BootCheck)
+    /// Fails unless the node hears the other side.
+    case testBootCheck
+    case removeBootCheck
 
     /// The cluster.conf that it writes.
     package var revision: ClusterConfRevision? {
@@ -45,6 +51,10 @@ package enum ShellChange: Codable, Sendable {
         case .storage(let change): change.commands
         case .stopQuorumDisk: QuorumDaemon.stop
         case .startQuorumDisk(let daemon): daemon.start
+        case .installBootCheck(let check): [check.installation]
+        case .updateBootCheck(let check): [check.update]
+        case .testBootCheck: [BootCheck.test]
+        case .removeBootCheck: [BootCheck.removal]
         case .relocate(let service, let node): [ShellCommand(Shell.line(["clusvcadm", "-r", service, "-m", node]))]
         case .disable(let service): [ShellCommand(Shell.line(["clusvcadm", "-d", service]))]
         case .enable(let service):

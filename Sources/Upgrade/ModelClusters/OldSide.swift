@@ -24,6 +24,8 @@ final class OldSide {
     private(set) var inEffect = ClusterConfRevision(version: 1)
     private(set) var expected: Int
     private(set) var quorum: Int
+    /// By node, the settings on its old system, and on its new one.
+    private(set) var bootChecks: [BootCheck.Side: [String: BootCheck]] = [:]
     private var owners: [String: String] = [:]
 
     init(of cluster: TwoSidedCluster, _ generation: CmanGeneration) {
@@ -61,6 +63,23 @@ final class OldSide {
         guard let first = members.first else { return }
         inEffect = serve(first) ?? first.file
         for name in inEffect.services { start(name, on: first) }
+    }
+
+    /// The services that a fenced old node's check at boot leaves in its cluster.conf.
+    func servicesAfterBoot(of node: Node) -> [String] {
+        guard bootChecks[.old]?[node.name] != nil else { return node.file.services }
+        let answers = cluster.nodes.filter { $0.isOn && $0.isNew }.compactMap { bootChecks[.new]?[$0.name] }
+        if answers.isEmpty, node.file.removedNodes.count == cluster.nodes.count - 1 { return [] }
+        let later = answers.filter { $0.version > node.file.version }
+        let barred = later.flatMap(\.services).filter(\.isGiven).map(\.group)
+        return node.file.services.filter { !barred.contains($0) }
+    }
+
+    /// Whether the check at boot lets Pacemaker start on a node whose CIB enables these groups.
+    func admitsPacemaker(on node: Node, enabling groups: Set<String>) -> Bool {
+        guard let own = bootChecks[.new]?[node.name], own.canReturn else { return true }
+        let answers = cluster.nodes.filter { $0.isOn && !$0.isNew && bootChecks[.old]?[$0.name] != nil }
+        return !answers.contains { $0.file.version >= own.version && !groups.isDisjoint(with: $0.file.services) }
     }
 
     /// The node stays out if its version differs.
@@ -120,6 +139,12 @@ final class OldSide {
         case .write(let revision, _): if cluster.bridges.isEmpty { bridgeVersion = revision.version }
         case .activate(let activation): return activate(activation, on: node)
         case .acknowledgeFencing(let name, _, _): cluster.expect(!cluster[name].isOn, else: "fenced spared \(name)")
+        case .installBootCheck(let check), .updateBootCheck(let check):
+            cluster.expect(node.isNew == (check.side == .new), else: "\(node.name) got the other side's check")
+            if case .updateBootCheck = change, bootChecks[check.side]?[node.name] == nil { break }
+            bootChecks[check.side, default: [:]][node.name] = check
+        case .testBootCheck: return bootChecks[node.isNew ? .new : .old]?[node.name] != nil
+        case .removeBootCheck: bootChecks[node.isNew ? .new : .old]?[node.name] = nil
         case .claim, .addAddress, .removeAddress, .release, .storage, .stopQuorumDisk, .startQuorumDisk: break
         }
         return true

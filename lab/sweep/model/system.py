@@ -121,6 +121,9 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
             return Reply(f"{PROCESSES[name]}\n") if name in PROCESSES and node.has_process(name) else Reply(status=1)
         case ["python3", *_, "test_start.launch", _]:
             return Reply(TEST_START.format("passed"))
+        # The daemon of the check at boot would outlive the mock node.
+        case ["python3", *_, "detach" | "hear"]:
+            pass
         case ["rpm", *_]:
             return Reply(f"bash 5.1-1\nshop {node.package}-1\n")
         case ["firewall-cmd", *options]:

@@ -133,3 +133,39 @@ start_qdiskd() {
     find_processes qdiskd && return
     if [ -x /etc/init.d/qdiskd ]; then /etc/init.d/qdiskd start; else /etc/init.d/cman start; fi
 }
+
+boot_check=/var/lib/ringbridge-upgrade/boot-check
+boot_unit=/etc/systemd/system/ringbridge-boot.service
+boot_drop_in=/etc/systemd/system/pacemaker.service.d/ringbridge-boot.conf
+
+# It runs after the network, and before ccsd (ccs/init.d/ccsd:5@ccs4) and cman (cman/init.d/cman.in:5@rhel6). These are
+# copies, because /var may be mounted with noexec.
+check_boots_of_old_system() {
+    local level script
+    for level in 2 3 4 5; do
+        script=/etc/rc$level.d/S19ringbridge-boot
+        mkdir -p "${script%/*}" && cp $boot_check "$script" && chmod 755 "$script" && flush "$script" || return
+    done
+    sh $boot_check detach
+}
+
+# Pacemaker's unit repeats a start that has failed, and so waits until the old nodes answer.
+check_boots_of_new_system() {
+    local unit="[Unit]\nDescription=Ringbridge's answer to nodes that boot\n[Service]\nRestart=on-failure\n"
+    rm -f /etc/rc[2-5].d/S19ringbridge-boot
+    write_file $boot_unit "${unit}ExecStart=/bin/sh $boot_check announce\n[Install]\nWantedBy=multi-user.target\n" &&
+        write_file $boot_drop_in "[Service]\nExecStartPre=/bin/sh $boot_check admit\n" &&
+        chmod 644 $boot_unit $boot_drop_in && systemctl daemon-reload &&
+        systemctl enable ${boot_unit##*/} && systemctl start ${boot_unit##*/}
+}
+
+# An old system stops announcing once its settings are gone.
+remove_boot_check() {
+    if [ -e $boot_unit ]; then
+        rm -f $boot_drop_in && systemctl disable ${boot_unit##*/} && systemctl stop ${boot_unit##*/} &&
+            rm $boot_unit && systemctl daemon-reload || return
+        rmdir ${boot_drop_in%/*} 2> /dev/null
+    fi
+    rm -f /etc/rc[2-5].d/S19ringbridge-boot /var/lock/subsys/ringbridge-boot $boot_check.conf \
+        /etc/cluster/cluster.conf.ringbridge-whole
+}

@@ -32,6 +32,7 @@ final class CmanMethod: MethodProcedure {
         try confirmRepairs()
         try updateFencedNodes()
         try resumeProofs()
+        try installMissingBootChecks()
         try endFailoverTest()
         do { try republish() } catch let failure as DriverOutcome {
             throw try restartServices(after: failure) ?? failure
@@ -81,6 +82,7 @@ final class CmanMethod: MethodProcedure {
     func run(_ phase: Phase) throws {
         switch phase {
         case .handover(let index):
+            testBootChecks()
             do { try runSteps(of: phase) } catch let failure as DriverOutcome {
                 throw try returnServices(of: index, after: failure)
             }

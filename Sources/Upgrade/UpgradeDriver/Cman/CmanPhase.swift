@@ -27,7 +27,7 @@ extension CmanState {
 
     /// A step's actions depend on what the steps before it have journalled, so ask again for each.
     func steps(of phase: Phase, hooks: Set<Hook>) -> [Step] {
-        var steps = ownSteps(of: phase, hooks: hooks)
+        var steps = ownSteps(of: phase, hooks: hooks).map(addingBootChecks)
         guard !handoversWithStorage.isEmpty else { return steps }
         for index in steps.indices {
             // While clients wait, the gates of a handover ask only about what its next step needs.
@@ -44,7 +44,8 @@ extension CmanState {
             let gate = GateDefinition(.leave, [.cmanHealthy, .clusterConf])
             var first = gate
             if !handoversWithStorage.isEmpty { first.checks.append(.devicesKnown) }
-            return [Step(.prepare, gates: [first]), publishing(Step(.publish, gates: [gate]))] + removingQuorumDisk
+            let beginning = [Step(.prepare, gates: [first]), installingBootChecks].compactMap(\.self)
+            return beginning + [publishing(Step(.publish, gates: [gate]))] + removingQuorumDisk
         case .visit(let node, let purpose): return visit(node, purpose, hooks: hooks).steps
         case .handover(let index): return HandoverProcedure(state: self, index: index, hooks: hooks).forward
         case .handBack(let index): return HandoverProcedure(state: self, index: index, hooks: hooks).backward
@@ -72,7 +73,8 @@ extension CmanState {
     private func conclusion(_ purpose: VisitPurpose) -> [Step] {
         let reachable = hosts.filter { !journal.fencedNodes.contains($0) }
         let removal = ShellChange.release(directories: [NodePaths.programs, NodePaths.lockDirectory])
-        var release = Step(.release, actions: [.send(.shell(removal), to: .nodes(reachable))])
+        var release = Step(.release, actions: removingBootChecks(from: reachable))
+        release.actions.append(.send(.shell(removal), to: .nodes(reachable)))
         release.purpose = purpose
         guard purpose == .upgrade else {
             let gate = GateDefinition(.leave, [.cmanAnswers, .clusterConf])
@@ -113,6 +115,10 @@ extension CmanSnapshot {
         var result: [Step] = []
         func shiftVotes(for next: Step? = nil) {
             guard let step = state.shiftingVotes(for: next) else { return }
+            result.append(step)
+            state.progress.add(step.entry(.done, at: 0))
+        }
+        if state.progress.hasStarted(.publish), let step = state.installingBootChecks {
             result.append(step)
             state.progress.add(step.entry(.done, at: 0))
         }

@@ -9,6 +9,7 @@ extension CmanMethod {
 
     func proceed(without lost: String) throws -> DriverOutcome? {
         let hold = state.journal.fencedNodes.contains(lost) ? nil : try giveUp(lost)
+        updateBootChecks()
         if let visit = progress.visit, state.oldServices.contains(where: state.isOrphaned) {
             // The services now need the visited node on the side that it can still return to.
             if visit.purpose == .rollback { driver.options.cancelsRollback = true }
@@ -76,15 +77,24 @@ extension CmanMethod {
             guard let report = try? answer.result.get(), let node = plan[answer.node] else { continue }
             let isOld = !progress.changedSystems.contains(node.name)
             guard report.hasCmanTool || !isOld else { continue }
+            guard isOld || !state.hasMissedReturn(node) else {
+                // Its check keeps Pacemaker from starting, so a failure of this must not delay the services' return.
+                if report.hasSystemd { _ = site.make(.stop, on: [node.name]) }
+                continue
+            }
             // With the others' expected votes, it could have quorum alone.
             var revision = state.revision
             revision.joiningNode = state.journal.joiningNode
+            // A running rgmanager learns of the services that its boot has barred only from a new version.
+            let awaitsRepublication = report.file.map(state.lacksServices) == true
+            let writing = Action.shell(.write(revision, path: NodePaths.clusterConf), on: [node])
             let actions =
-                Action.shell(.write(revision, path: NodePaths.clusterConf), on: [node])
+                state.installingBootCheck(.old, on: [node]) + (awaitsRepublication ? [] : writing)
                 + state.rejoiningStorage(node).before
             var step = Step(.updateFenced, actions: isOld ? actions : [], completedBy: [])
             step.node = node
             try driver.run([step])
+            updateBootChecks()
         }
     }
 

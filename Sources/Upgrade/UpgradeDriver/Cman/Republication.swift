@@ -39,7 +39,7 @@ struct Republication {
         let lacksProxies = listed.isDisjoint(with: state.progress.changedSystems)
         rejectedVersion = state.hasProxies && lacksProxies && kernels.contains { $0 != bridged } ? bridged : nil
         let lacksCCSD = running.contains { $0.ccsd == .silent }
-        let lacksFile = reports.contains { $0.file == nil }
+        let lacksFile = reports.contains { $0.file.map(state.lacksServices) ?? true }
         guard versions.count > 1 || lacksCCSD || lacksFile || rejectedVersion != nil || state.journal.isRepublishing
         else { return nil }
 
