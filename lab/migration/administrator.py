@@ -58,7 +58,7 @@ class Administrator:
         """Returns the last line. Its outcome is `killed` if `react` has killed the driver."""
         if words[0] == "rollback":
             # A node's root is a view of this host's files. The hook `snapshot` replaces the old system's archive.
-            words += ("--accept=archived",)
+            words += ("--accept=archived", "--old-programs-may-open-data=yes")
         stem = self._directory / f"{next(self._numbers):02}-{words[0]}"
         since = time.time()
         command = Command(self.site.workstation.host, shlex.join(["ringbridge", "upgrade", *words, "--json"]), stem)

@@ -9,7 +9,7 @@ final class CmanMethod: MethodProcedure {
     /// The moves that this run's failover test has left out, in sentences.
     var failoverOmissions: [String] = []
     /// Otherwise a return to rgmanager ends the run, because it follows a failure.
-    private(set) var isRollingBack = false
+    var isRollingBack: Bool { options.isRollback }
 
     init(_ driver: Driver, _ cman: CmanPlan) {
         self.driver = driver
@@ -198,7 +198,7 @@ final class CmanMethod: MethodProcedure {
     }
 
     func beginRollback(of name: String?) throws {
-        isRollingBack = true
+        driver.options.isRollback = true
         try driver.visitToRollBack(for: name)
     }
 

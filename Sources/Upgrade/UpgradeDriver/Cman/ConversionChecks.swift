@@ -38,10 +38,12 @@ extension HandoverChecks {
     }
 
     /// The old system would start from the data as it was before the conversion, if at all.
-    func writesToConvertedData(in index: Int) -> [Obstacle] {
+    func writesToConvertedData(in index: Int, isRollback: Bool) throws -> [Obstacle] {
         guard state.journal.converted.contains(index) else {
             let known = upgradedByMySQL(in: index)
-            return known.isEmpty ? state.objectionsToUsedData(in: index) : known
+            let hasFailedStart = state.journal.handover?.started.contains(.validate) == true && !isRollback
+            let records = hasFailedStart ? nil : try site.systemRecords()
+            return known.isEmpty ? state.objectionsToUsedData(in: index, records: records) : known
         }
         let text =
             "\(Phrase.shortList(services.map(\.name))) has been started with converted data, and rgmanager would lack "

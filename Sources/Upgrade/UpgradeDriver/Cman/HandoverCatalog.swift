@@ -123,7 +123,7 @@ extension Check {
         requires: "no data is converted, and the old programs may open what the new ones have used",
         remedy: "Repair the service under Pacemaker",
         risk: "Gives up the writes since the conversion, or lets an old server damage upgraded data."
-    ) { try $0.handover.writesToConvertedData(in: $0.stageIndex) }
+    ) { try $0.handover.writesToConvertedData(in: $0.stageIndex, isRollback: $0.options.isRollback) }
 
     static let stoppedByPacemaker = Check(
         "stopped-by-pacemaker",

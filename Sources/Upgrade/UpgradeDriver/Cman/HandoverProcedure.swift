@@ -81,7 +81,7 @@ struct HandoverProcedure {
             ready = gates(to: .old).receiverIsStillReady(for: index) + [.clusterConf]
             if isReleased, !hasStarted(.stopService) { ready += inSync + state.oneOwner }
         }
-        let isGuarded = hasMySQL || !state.servicesWithUsedData(in: index).isEmpty
+        let isGuarded = hasMySQL || state.mayHaveUsedData(in: index)
         let mayHaveOpenedData = isReleased && isGuarded && !hasStarted(.holdApplication)
         if mayHaveOpenedData || state.journal.converted.contains(index), !isDone(.handBack) {
             ready.append(.convertedData)

@@ -16,21 +16,36 @@ extension CmanPlan.Handover {
 /// Nothing shows whether a newer program has changed the format of its data, so only the administrator can allow the
 /// old one to open it.
 extension CmanState {
-    /// The services of a handover that Pacemaker may have started, and that rgmanager must not start unasked.
-    func servicesWithUsedData(in index: Int) -> [CmanPlan.Service] {
-        guard plan.answers.oldProgramsMayOpenData != true else { return [] }
-        // An old plan has not measured the storage, so any service may have some.
-        let handover = cman.handovers[index]
-        let users = plan.missingSafeguards.contains(.storage) ? handover.services : handover.usersOfData
-        return users.filter { enabledServices.contains($0.name) }
+    /// Whether the return of a handover may need the administrator's consent.
+    func mayHaveUsedData(in index: Int) -> Bool {
+        plan.answers.oldProgramsMayOpenData != true && (plan.hasRecords || !usersOfSharedData(in: index).isEmpty)
     }
 
-    func objectionsToUsedData(in index: Int) -> [Obstacle] {
-        let services = servicesWithUsedData(in: index)
-        guard let first = services.first else { return [] }
+    /// `records` is nil if no local file goes back, as after a failed start.
+    func objectionsToUsedData(in index: Int, records: (any SystemRecords)?) -> [Obstacle] {
+        guard plan.answers.oldProgramsMayOpenData != true else { return [] }
+        let shared = usersOfSharedData(in: index).map(\.name)
+        let users = services(of: [index]).filter { service in
+            let hasData = shared.contains(service.name) || records?.mayHaveData(of: service.name) == true
+            return hasData && enabledServices.contains(service.name)
+        }
+        guard let first = users.first else { return [] }
         let text =
-            "the new system's programs may have changed the data of \(Phrase.shortList(services.map(\.name))), and "
+            "the new system's programs may have changed the data of \(Phrase.shortList(users.map(\.name))), and "
             + "the plan does not let the old ones open it: make sure that they can"
         return [Obstacle(.resource, text).final.offering(.convertedData, of: "used-by-\(first.group)", " and pass")]
+    }
+
+    /// If the plan has not measured the storage, any service may have some.
+    private func usersOfSharedData(in index: Int) -> [CmanPlan.Service] {
+        let handover = cman.handovers[index]
+        return plan.missingSafeguards.contains(.storage) ? handover.services : handover.usersOfData
+    }
+}
+
+extension SystemRecords {
+    /// Whether the service writes to local files, or the records cannot say.
+    package func mayHaveData(of service: String) -> Bool {
+        do { return try localFiles(of: service)?.hasData == true } catch { return true }
     }
 }

@@ -25,6 +25,8 @@ package final class Driver {
         /// The node that is lost. Unless the driver `fences` it, the administrator has switched it off.
         package var fencedNode: String?
         package var fences = false
+        /// In a move from cman, whether the command is `rollback`.
+        var isRollback = false
         package var cancelsRollback = false
         package var abandonsRetreat = false
         package var testsFailover = false

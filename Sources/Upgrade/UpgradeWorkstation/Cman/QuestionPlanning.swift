@@ -14,7 +14,9 @@ extension CmanPlanner {
     }
 
     private var questionAboutOldPrograms: OpenQuestion? {
-        let names = cman.handovers.flatMap(\.usersOfData).map(\.name)
+        let shared = cman.handovers.flatMap(\.usersOfData).map(\.name)
+        let records = try? planner.site.systemRecords()
+        let names = cman.services.map(\.name).filter { shared.contains($0) || records?.mayHaveData(of: $0) == true }
         guard plan.answers.oldProgramsMayOpenData == nil, !names.isEmpty else { return nil }
         return OpenQuestion(
             .oldPrograms,

@@ -27,12 +27,13 @@ struct FailoverProcedure {
                 [drawing(service, to: node), releasing(service, from: previous)] + state.liftingBans(on: node)
             let harmless = Check.harmlessMove(of: service, to: node, by: changes)
             var step = step(.testFailover, "move to \(node)", to: node)
-            let checks = [.bothSidesHealthy] + state.baseline + [harmless] + disksReady(on: node)
+            let checks = [.bothSidesHealthy] + state.baseline + [harmless] + isReady(from: previous, to: node)
             step.gates = [GateDefinition(.failover, checks)]
             step.actions = pins + moving(from: previous, to: node)
             step.actions += [
                 .wait(arrival(.failover, at: [service.name: node])), .set(releasing(service, from: previous)),
             ]
+            step.actions += state.settlingFiles(of: movers, on: node)
             return provingDisks + [step]
         }
         return moves + returning(from: targets.last ?? home) + [clearing]
@@ -40,8 +41,9 @@ struct FailoverProcedure {
 
     func returning(from node: String) -> [Step] {
         var step = step(.returnService, "move back to \(home)", to: home)
-        step.gates = disksReady(on: home).map { GateDefinition(.failback, [$0]) }
+        step.gates = [GateDefinition(.failback, isReady(from: node, to: home).map(\.impatient))]
         step.actions = drawingOthersHome + moving(from: node, to: home) + [.wait(arrival(.failback, at: homes))]
+        step.actions += state.settlingFiles(of: movers, on: home)
         return provingDisks + [step]
     }
 
@@ -65,6 +67,7 @@ struct FailoverProcedure {
         step.actions += affected.map { Action.forgetFailures(group: $0.group) }.when(.pacemakerHasFailures) + starting
         let places = homes.merging(movers.map { ($0.name, holder) }) { _, new in new }
         step.actions.append(.wait(arrival(.failback, at: places, followsCleanup: true)))
+        step.actions += state.settlingFiles(of: movers, on: holder)
         return step
     }
 
@@ -87,7 +90,10 @@ struct FailoverProcedure {
     private var affected: [CmanPlan.Service] { state.cman.services.filter { homes[$0.name] != nil } }
     private var hasStorage: Bool { movers.contains { $0.storage?.isEmpty == false } }
     private var provingDisks: [Step] { hasStorage ? state.provingDisks(of: state.handovers(of: movers)) : [] }
-    private var stopping: [Action] { movers.reversed().map { setRole(of: $0, to: "Stopped") } }
+    private var stopping: [Action] {
+        Action.notingProcesses(of: movers, on: .new) + movers.reversed().map { setRole(of: $0, to: "Stopped") }
+    }
+
     private var starting: [Action] { movers.map { setRole(of: $0, to: "Started") } }
 
     private var drawingOthersHome: [Action] {
@@ -101,13 +107,18 @@ struct FailoverProcedure {
         var fallback = drawing(service, to: giver)
         fallback.value = Self.fallbackScore
         let released = [Check.stopped(movers)] + (hasStorage ? [.sameDisks(in: move)] : [])
+        var actions = state.copyingFilesAhead(of: movers, from: giver, to: receiver)
+        actions += (hasStorage ? [.markDisksOfMove(move)] : []) + stopping
+        actions += [.wait(GateDefinition(.release, released.map(\.impatient)))] + (hasStorage ? [.reportDisks] : [])
+        actions += state.copyingFiles(of: movers, from: giver, to: receiver)
         // The constraints change only while the service is stopped, or Pacemaker would move it at once.
-        return (hasStorage ? [.markDisksOfMove(move)] : []) + stopping
-            + [.wait(GateDefinition(.release, released.map(\.impatient)))] + (hasStorage ? [.reportDisks] : [])
-            + [.set(fallback), .set(drawing(service, to: receiver))] + starting
+        return actions + [.set(fallback), .set(drawing(service, to: receiver))] + starting
     }
 
-    private func disksReady(on node: String) -> [Check] { hasStorage ? [.noCopies(of: movers, on: node)] : [] }
+    /// The files would be copied from the wrong node if Pacemaker had moved the service meanwhile.
+    private func isReady(from giver: String, to receiver: String) -> [Check] {
+        [.arrival(of: movers, at: [service.name: giver])] + (hasStorage ? [.noCopies(of: movers, on: receiver)] : [])
+    }
 
     private func setRole(of service: CmanPlan.Service, to role: String) -> Action {
         .set(CIBChange(.meta(resource: service.group, name: "target-role"), role))

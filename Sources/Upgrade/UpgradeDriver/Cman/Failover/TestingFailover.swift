@@ -129,7 +129,9 @@ extension CmanMethod {
             let name = procedure.service.name
             let blocked = driver.surveyCluster().failedStops
             failure.summary = "\(name) has not returned to \(holder) after its failover test:"
-            let remains = failure.seen.contains { $0.check == .stoppedByPacemaker && !$0.isMissingAnswer }
+            let remains = failure.seen.contains {
+                [.stoppedByPacemaker, .stopKnown].contains($0.check) && !$0.isMissingAnswer
+            }
             guard blocked.isEmpty, !remains else {
                 failure.seen = (failure.seen + blocked).distinct
                 failure.remedy =
