@@ -135,6 +135,12 @@ class BootCheckTests(WithPython3):
         self.old.run("nft", "insert rule inet lab input udp dport 291 drop")
         self.assertIn("let UDP pass", self.old.check("hear", SILENCE).stdout)
 
+    def test_the_agent_can_lock_the_directory_meanwhile(self) -> None:
+        self.new.configure("new", 7)
+        self.new.check("detach")
+        self.assertEqual(self.old.check("hear").returncode, 0)
+        self.new.run("flock", "--nonblock", str(self.new.root), "true")
+
     def test_a_boot_does_not_undo_a_later_version(self) -> None:
         self.old.write_conf(8)
         self.assertEqual(self.old.boot(SILENCE), set())

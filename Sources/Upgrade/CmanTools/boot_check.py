@@ -16,6 +16,7 @@ import os
 import re
 import select
 import socket
+import stat
 import sys
 import syslog
 import time
@@ -208,7 +209,8 @@ def listen(settings, own, seconds):
 
 def announce():
     # type: () -> None
-    lock = os.open(DIRECTORY, os.O_RDONLY)
+    # The agent locks the directory itself.
+    lock = os.open(DIRECTORY + "/boot-check.lock", os.O_WRONLY | os.O_CREAT, stat.S_IRUSR | stat.S_IWUSR)
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except EnvironmentError:
