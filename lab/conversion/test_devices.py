@@ -89,7 +89,7 @@ class DeviceTests(WithPython3):
         self.assertEqual(len(set(output.splitlines())), 40, output)
 
     def test_only_the_original_shows_the_file_of_a_proof(self) -> None:
-        """The other nodes' caches are filled beforehand. Each round puts the file elsewhere."""
+        """The other nodes' caches are filled beforehand. Each round moves the file, and one lacks FIBMAP."""
         situation = """sync; cp disk snapshot; loops=
         for file in disk snapshot; do
             loop=$(losetup --find --show $file); exec {held}< $loop; losetup --detach $loop
@@ -99,7 +99,8 @@ class DeviceTests(WithPython3):
         for round in 1 2 3; do
             token=$(printf %032d $round); head -c 300k /dev/zero > m/$round; sync
             "$python" "$0" write $token m
-            offset=$("$python" "$0" list $device identity token:$token mount:m | sed -n 's/^token [^ ]* //p')
+            [ $round != 2 ] && confined= || confined="setpriv --bounding-set=-sys_rawio"
+            offset=$($confined "$python" "$0" list $device identity token:$token mount:m | sed -n 's/^token [^ ]* //p')
             for each in $loops; do "$python" "$0" list $each identity token:$token offset:$offset | grep -c ^token || :; done
             "$python" "$0" remove m
         done; ls -A m | grep -c proof; exit"""

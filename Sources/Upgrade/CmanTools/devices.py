@@ -67,6 +67,10 @@ PROOF_SIZE = 2 * BLOCK
 # linux/fs.h.
 FIBMAP = 1
 FIGETBSZ = 2
+# 0xC020660B, which Python 2.4 takes only as a signed number.
+FIEMAP = -0x3FDF99F5
+# Of struct fiemap, the start, the length and the number of extents; of its extent, the physical offset.
+ONE_EXTENT = "=QQ8xI4x8xQ40x"
 
 
 def word(text):
@@ -450,15 +454,26 @@ def lower_places(table, sector):
     return []
 
 
+def first_byte(descriptor):
+    # type: (int) -> int
+    """Where a file begins on its device. Old kernels have only FIBMAP, which needs CAP_SYS_RAWIO and has 31 bits."""
+    zero = struct.pack("I", 0)
+    try:
+        block, size = [struct.unpack("I", fcntl.ioctl(descriptor, each, zero))[0] for each in (FIBMAP, FIGETBSZ)]
+    except EnvironmentError:
+        block = size = 0
+    if block:
+        return int(block * size)
+    request = struct.pack(ONE_EXTENT, 0, PROOF_SIZE, 1, 0)
+    return int(struct.unpack(ONE_EXTENT, fcntl.ioctl(descriptor, FIEMAP, request))[3])
+
+
 def locate_proof(mount):
     # type: (str) -> list[int]
     """The file's offset on its own device, and on each one below that."""
     descriptor = os.open(proof_file(mount), os.O_RDONLY | os.O_NONBLOCK | os.O_NOFOLLOW)
     try:
-        block, size = [
-            struct.unpack("I", fcntl.ioctl(descriptor, each, struct.pack("I", 0)))[0] for each in (FIBMAP, FIGETBSZ)
-        ]
-        places = [(os.fstat(descriptor).st_dev, block * size // SECTOR)]
+        places = [(os.fstat(descriptor).st_dev, first_byte(descriptor) // SECTOR)]
     finally:
         os.close(descriptor)
     mapped = dict([(number(path), os.path.basename(path)) for path in glob.glob("/dev/mapper/*")])
