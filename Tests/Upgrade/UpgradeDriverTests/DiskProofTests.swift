@@ -129,7 +129,7 @@ import UpgradeModel
         for life in stride(from: 0, to: Int.max, by: 1).lazilySampled {
             let kernels = try kernels(after: Self.upgrade.prefix(2))
             let cluster = kernels.cluster
-            kernels.isWritable = false
+            kernels.hasRoom = { false }
             kernels.copies["n3"] = "/dev/sdb"
             cluster.life = life
             _ = try? Command.last.run(on: cluster)
@@ -145,7 +145,7 @@ import UpgradeModel
     @Test func statusGivesTheCommandThatLiftsTheConstraint() throws {
         let kernels = try kernels(after: Self.upgrade.prefix(2))
         let cluster = kernels.cluster
-        kernels.isWritable = false
+        kernels.hasRoom = { false }
         #expect(
             try Command.last.run(on: cluster).notes.contains { $0.contains("a constraint keeps service:db off it") }
         )
@@ -176,7 +176,7 @@ import UpgradeModel
         let kernels = Kernels()
         let cluster = kernels.cluster
         kernels.hasWWIDs = false
-        kernels.isWritable = hasProof
+        kernels.hasRoom = { hasProof }
         _ = try cluster.driver().apply()
         cluster["n2"].isOn = false
         let outcome = try cluster.driver(fenced: "n2").apply()

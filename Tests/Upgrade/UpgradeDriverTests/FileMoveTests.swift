@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import ModelClusters
@@ -11,7 +12,6 @@ import Testing
         var acknowledged: [Int] = []
         var losses: Set<String> = []
 
-        /// rgmanager's own relocations move no files, so the orders begin with the handover.
         init(_ method: UpgradePlan.Method = .cutover, size: Int = 2, onlyOn node: String? = nil) {
             cluster = TwoSidedCluster(method, size: size)
             cluster.plan.missingSafeguards = []
@@ -24,7 +24,7 @@ import Testing
                 if entry.step == .upgradeSystem || entry.step == .restoreSystem, let name = entry.node {
                     records.ledgers[FileHost(name, isNew: true)] = nil
                 }
-                if node != nil || entry.step == .validate || !acknowledged.isEmpty { takeOrder(isFirst: true) }
+                takeOrder(isFirst: true)
             }
         }
 
@@ -66,8 +66,22 @@ import Testing
         shop.expectService(onNew: false)
     }
 
-    @Test(arguments: [false, true]) func aDriverMayDieAnywhere(inRollback: Bool) throws {
-        for life in 0...200 {
+    @Test(.slow, arguments: [false, true]) func aRelocationSurvivesAKillAnywhere(rollsBack: Bool) throws {
+        for life in 0... {
+            let shop = Shop(size: 3)
+            shop.cluster.life = life
+            _ = try? shop.cluster.driver().apply()
+            let hasLeft = shop.cluster.journal.contains { $0.step == .stop }
+            shop.cluster.life = .max
+            let outcome = try shop.cluster.insist { try rollsBack ? $0.rollBack(nil) : $0.apply() }
+            #expect(outcome.exitStatus == 0, "\(life): \(outcome.text)")
+            shop.expectService(onNew: false)
+            if hasLeft { return #expect(shop.cluster.journal.contains { $0.step == .carryService }) }
+        }
+    }
+
+    @Test(.slow, arguments: [false, true]) func aDriverMayDieAnywhere(inRollback: Bool) throws {
+        for life in (0...200).lazilySampled {
             let shop = Shop(size: 3)
             try #require(try shop.cluster.driver().apply().reason == .firstNode)
             if inRollback { try shop.handOver() }

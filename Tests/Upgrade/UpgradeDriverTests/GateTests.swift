@@ -137,7 +137,7 @@ import UpgradeModel
             .fencingIdle, .quorumLowered, .proxiesAdmitted, .inactive, .data, .tags, .mounted, .convertedData,
             .devicesKnown, .devicesReleased, .oneOwner, .fsck, .stopKnown, .lockTables,
             .quorumDisk, .quorumServer, .storageReleased, .disksHidden, .oldNodesPresent, .recorded, .prepared,
-            .testStart, .ringAddress, .votesAsDue, .oneDisk, .sameDisk, .rgmanagerRuns,
+            .testStart, .ringAddress, .votesAsDue, .oneDisk, .sameDisk, .rgmanagerRuns, .archived,
         ]
         #expect(
             Set(Check.all).subtracting(covered).subtracting(ofCman) == [

@@ -26,7 +26,7 @@ final class Kernels {
     var edit: (String, inout DeviceReport) -> Void = { _, _ in }
     var servers: [Bool: String] = [:]
     /// Whether the file of a proof can be written, and the paths on which it then shows.
-    var isWritable = true
+    var hasRoom = { true }
     var reachedByProof = ["/dev/sdb", "/dev/sdc"]
     /// The paths on which a node has a copy, which misses every later write.
     var copies: [String: String] = [:]
@@ -68,7 +68,7 @@ final class Kernels {
         let isMounted = node.active.contains("db")
         switch change {
         case .writeProof(let token, _):
-            guard isMounted, isWritable else { return .failure(Obstacle(.stepFailed, "No space left on device")) }
+            guard isMounted, hasRoom() else { return .failure(Obstacle(.stepFailed, "No space left on device")) }
             proof = token
         case .removeProof: if isMounted { proof = nil }
         default: break

@@ -27,11 +27,8 @@ import Testing
         init(size: Int = 2) {
             kernels = Kernels(size: size)
             kernels.hasWWIDs = false
-            kernels.isWritable = false
             // A restored node could not rejoin without that file.
-            kernels.cluster.onChange = { [unowned self] in
-                kernels.isWritable = cluster.journal.contains { $0.step == .restoreSystem }
-            }
+            kernels.hasRoom = { [unowned self] in cluster.journal.contains { $0.step == .restoreSystem } }
             kernels.edit = { [unowned self] node, report in
                 update()
                 report.contents = [:]

@@ -58,7 +58,8 @@ import Testing
             }
             daemons.cluster.onEntry = { _ in }
             daemons.kill()
-            #expect(try daemons.cluster.driver().rollBack(nil).outcome == .rolledBack)
+            let end = try daemons.cluster.driver().rollBack(nil)
+            #expect(end.outcome == .rolledBack, "\(end.text)")
             #expect(daemons.cluster.active(onNew: false) == all)
             #expect(daemons.doubleStarts == 0)
         }

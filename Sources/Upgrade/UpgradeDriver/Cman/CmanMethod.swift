@@ -62,6 +62,7 @@ final class CmanMethod: MethodProcedure {
     }
 
     func resume() throws {
+        try endRelocation()
         guard let name = progress.cman.fencedNodes.intersection(progress.upgraded).min() else { return }
         let remedy = "Run `ringbridge upgrade rollback` to return the services to rgmanager, or start \(name) again."
         throw DriverOutcome.held(.alone, "The upgraded node \(name) is fenced.", node: name, remedy: remedy)
@@ -125,6 +126,7 @@ final class CmanMethod: MethodProcedure {
             let handover = HandoverChecks(of: index, on: sides, site: site, accepted: options.accepted)
             let run = HookRun(name: progress.cman.conversionRun, services: handover.services.map(\.name))
             try driver.call(.convertData, for: driver.require { try handover.storageNode() }, run: run, in: step)
+        case .relocate(let move): try relocate(move, in: step, observed: observed)
         case .files(let action): try FileMove.perform(action, of: step, by: self, observed: observed)
         case .noteProcesses(let names, let side): try noteProcesses(of: names, on: side, observed: observed())
         case .measureStorage:
@@ -198,6 +200,7 @@ final class CmanMethod: MethodProcedure {
     }
 
     func beginRollback(of name: String?) throws {
+        try endRelocation()
         driver.options.isRollback = true
         try driver.visitToRollBack(for: name)
     }

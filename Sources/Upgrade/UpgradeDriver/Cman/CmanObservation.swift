@@ -36,6 +36,9 @@ extension CmanMethod: MethodObservation {
             let text = "the failover test of \(move.service) was interrupted: `apply` or `finish` returns the service"
             problems.append(Obstacle(.ban, text))
         }
+        if !isRunning, let move = state.journal.relocation {
+            problems.append(Obstacle(.stepFailed, "the move of \(move.service) was interrupted: `apply` completes it"))
+        }
         problems += state.problemsOfBans(owners: sides(of: snapshot).owners)
         return problems + state.journal.fencedNodes.sorted().map { Obstacle(.cman, node: $0, "is fenced: keep it off") }
     }
@@ -79,6 +82,7 @@ extension CmanMethod: MethodObservation {
 
     func mayBeMoving(_ service: String) -> Bool {
         if let move = state.journal.failover.openMove { return move.homes[service] != nil }
+        if state.journal.relocation?.service == service { return true }
         guard let handover = state.journal.handover else {
             return driver.currentStep?.step == .stop && progress.visit?.hasStarted(.relocate) == true
         }

@@ -30,6 +30,8 @@ struct CmanProgress: Sendable {
 
     private(set) var handover: Handover?
     private(set) var failover = FailoverProgress()
+    /// One that has begun, and may have left its service disabled.
+    private(set) var relocation: Relocation?
     private(set) var disks = DiskLedger()
     private(set) var processes = ProcessNotes()
     /// The handovers whose services may be missing from cluster.conf, and those that Pacemaker may have started.
@@ -85,6 +87,7 @@ struct CmanProgress: Sendable {
     mutating func add(_ entry: JournalEntry) {
         failover.add(entry)
         disks.add(entry)
+        if entry.step == .carryService { relocation = entry.state == .done ? nil : entry.relocation }
         processes.add(entry)
         if entry.step == .shiftVotes {
             pendingVotes = entry.state == .done ? nil : entry.votes

@@ -42,9 +42,9 @@ struct CmanVisit {
             // Its other nodes may be fenced, and then it must not be given up.
             guard target != nil || !state.hasOldNode(service) && service.nodes.contains(node.name) else { return [] }
             let change: ShellChange = target.map { .relocate(service: name, to: $0.name) } ?? .disable(service: name)
-            return (Action.notingProcesses(of: [service], on: .old) + shell(change)).when(
-                .runs(service.name, on: node.name)
-            )
+            let move = target.map { Relocation(service: service.name, giver: node.name, receiver: $0.name) }
+            let leaving = move.flatMap { state.movesFiles ? [Action.relocate($0)] : nil } ?? shell(change)
+            return (Action.notingProcesses(of: [service], on: .old) + leaving).when(.runs(service.name, on: node.name))
         }
         // This copy goes into the snapshot, and must start nothing if that boots after a handover.
         var disarmed = state.revision

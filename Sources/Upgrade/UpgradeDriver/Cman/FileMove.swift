@@ -14,7 +14,12 @@ struct FileMove {
 
     private var driver: Driver { method.driver }
     private var site: any UpgradeSite { method.site }
-    private var state: CmanState { method.state }
+    private var state: CmanState {
+        var state = method.state
+        if isRelocation { state.progress = state.progress.beforeVisit }
+        return state
+    }
+    private var isRelocation: Bool { action.side == .old && action.giver != nil }
     private var isHandover: Bool { action.side == .new && action.receiver == nil }
 
     static func perform(_ action: FileAction, of step: Step, by method: CmanMethod, observed: () -> ClusterSnapshot)
@@ -57,7 +62,7 @@ struct FileMove {
                 continue
             }
             // If the services go back, another node of the giver's side may get them.
-            let peers = action.receiver == nil ? hosts(of: subject.service, on: action.side.other) : []
+            let peers = action.giver == nil ? hosts(of: subject.service, on: action.side.other) : []
             try copy(subject, from: holder, to: receivers(of: subject.service) + peers, isLast: false)
         }
     }
@@ -69,7 +74,9 @@ struct FileMove {
         guard !isOnTrial || sides?.holds(.pacemakerHasFailures) == false else { return }
         for (service, files) in subjects {
             let owner = action.giver ?? (isHandover ? sides?.oldOwner(of: service.name) : sides?.owners[service.name])
-            guard let host = owner.map({ FileHost($0, isNew: !isHandover) }), isPresent(host) else { continue }
+            guard let host = owner.map({ FileHost($0, isNew: !isHandover && !isRelocation) }), isPresent(host) else {
+                continue
+            }
             // The gate may have taken a later record than the one that the new systems have got.
             let former = action.kind == .ahead ? nil : (site.load() as FileHolders).byService[service.name]
             let start = isHandover ? former?.recordStart ?? files.lastOwner?.recordStart : nil
@@ -84,7 +91,7 @@ struct FileMove {
         var isStopVerified = action.giver != nil
         for subject in subjects {
             guard var holder = holder(of: subject) else { continue }
-            if let giver = action.giver { holder.host = FileHost(giver, isNew: true) }
+            if let giver = action.giver { holder.host = FileHost(giver, isNew: !isRelocation) }
             let receivers = receivers(of: subject.service).filter { $0 != holder.host }
             let mustWait = action.side == .old && receivers.isEmpty && holder.host.isNew && isPresent(holder.host)
             guard mustWait || !receivers.isEmpty else { continue }
@@ -158,7 +165,8 @@ struct FileMove {
         // Until an old system has got them, the new one may still be needed.
         guard holder?.isSaved != true || action.side == .new else { return }
         let hasArrived = owner.map(equals.contains) == true
-        for host in hosts(of: service, on: .old) + hosts(of: service, on: .new) where host != owner {
+        let all = hosts(of: service, on: .old) + (isRelocation ? [] : hosts(of: service, on: .new))
+        for host in all where host != owner {
             // Unless the owner has them, the jobs of a queue must stay where they are.
             let isNeeded = subject.files.hasData ? hasArrived || host.isNew && host != holder?.host : host.isNew
             if isNeeded { rest(service, on: host, hasLeftSide: host.isNew && action.side == .old) }
@@ -179,7 +187,7 @@ struct FileMove {
         return try receivers.filter { receiver in
             guard receiver != holder.host else { return false }
             // A service that stays on its side has nowhere to go back to.
-            let isLeaving = receiver.isNew != holder.host.isNew || action.receiver != nil
+            let isLeaving = receiver.isNew != holder.host.isNew || action.giver != nil
             return try attempt(
                 subject,
                 from: holder,

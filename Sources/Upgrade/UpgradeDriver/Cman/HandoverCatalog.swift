@@ -155,7 +155,7 @@ extension Check {
     package static let devicesKnown = Check(
         "devices-known",
         requires: "the kernels show each file system as in use by its service, and nowhere else",
-        remedy: "Give the file system a UUID, and check the node's disks",
+        remedy: "Check the node's disks",
         risk: "Can destroy data: no kernel confirms which disk has the file system, and that only one node has it "
             + "mounted.",
         phase: .probe,

@@ -48,6 +48,8 @@ package struct JournalEntry: Codable, Sendable {
     var stage: Int?
     /// With the steps of the failover test.
     var move: FailoverMove?
+    /// With `carry-service`.
+    var relocation: Relocation?
     /// With `shift-votes`: those of each node, in the order of the upgrade.
     var votes: [Int]?
     /// With `validate`: the services that are enabled.

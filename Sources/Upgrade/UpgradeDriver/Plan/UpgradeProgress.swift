@@ -55,6 +55,13 @@ package struct UpgradeProgress: Sendable {
 
     package var hasEnded: Bool { ending != nil }
 
+    /// As if the visited node were still on its side.
+    var beforeVisit: UpgradeProgress {
+        var progress = self
+        progress.visit = nil
+        return progress
+    }
+
     func hasStarted(_ step: UpgradeStep) -> Bool { started.contains(step) }
 
     func hasDone(_ step: UpgradeStep) -> Bool { done.contains(step) }

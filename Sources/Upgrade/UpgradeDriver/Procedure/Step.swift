@@ -49,6 +49,7 @@ struct Step: Sendable {
     var suspects: [String]?
     /// For a step of the failover test.
     var move: FailoverMove?
+    var relocation: Relocation?
     /// What a shift of the votes gives each node.
     var votes: [Int]?
 
@@ -83,6 +84,7 @@ struct Step: Sendable {
         entry.stage = stage
         entry.suspects = suspects
         entry.move = move
+        entry.relocation = relocation
         entry.votes = votes
         if id == .begin || node == nil { entry.purpose = purpose }
         return entry
@@ -135,6 +137,8 @@ indirect enum Action: Sendable {
     /// Journals the contents of the disks that only the step's node uses.
     case noteRestingDisks
     case files(FileAction)
+    /// Lets rgmanager relocate a service, unless that has local data to take along.
+    case relocate(Relocation)
     /// Journals the processes of these services, whose end a later gate awaits.
     case noteProcesses([String], on: ClusterSide)
     /// Leaves the node in service if the step's hook has found nothing to install.

@@ -137,6 +137,21 @@ package struct StepListing: Encodable, Sendable {
             return changes.flatMap { list(.shell(.storage($0)), .anyNode) }.map {
                 Command(place: .anyNode, command: $0.command, condition: "it runs the service")
             } + listing([ban], if: "an upgraded node does not see that")
+        case .relocate(let move):
+            guard let cman = plan.cman, let service = cman.services.first(where: { $0.name == move.service }) else {
+                return []
+            }
+            let name = cman.toolName(of: service)
+            let changes: [(ShellChange, node: String, data: String)] = [
+                (.relocate(service: name, to: move.receiver), move.giver, "no local data"),
+                (.disable(service: name), move.receiver, "local data to copy"),
+                (.enable(service: name), move.receiver, "local data to copy"),
+            ]
+            return changes.flatMap { change, node, data in
+                list(.shell(change), .nodes, [node]).map {
+                    Command(place: .nodes, nodes: [node], command: $0.command, condition: "it has \(data)")
+                }
+            }
         case .files(let action): return action.text.map { [Command(place: .workstation, command: $0)] } ?? []
         case .saveCIB, .skipIfIdle, .manual, .measureStorage, .markDisks, .markDisksOfMove, .reportDisks,
             .noteRestingDisks, .noteProcesses:

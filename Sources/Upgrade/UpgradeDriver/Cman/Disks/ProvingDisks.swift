@@ -48,6 +48,8 @@ extension CmanMethod {
             for fault in faults { notice("could not write the proof of its disks (\(fault.text))", on: node) }
             query.search = .init(token, place: .mounts(mounts))
             locations[node] = try? site.ask(.readDevices(query), on: node, for: \.asDevices)
+            guard faults.isEmpty, locations[node]?.tokens.isEmpty != false else { continue }
+            notice("cannot find the file of its proof on its own disks", on: node)
         }
         let offsets = Set(locations.values.flatMap(\.tokens.values).joined()).sorted()
         query.search = offsets.isEmpty ? nil : .init(token, place: .offsets(offsets))
