@@ -162,6 +162,14 @@ class BootCheckTests(WithPython3):
                 result = self.new.check("admit")
                 self.assertEqual((result.returncode, "rgmanager has" in result.stdout), (status, bool(status)))
 
+    def test_pacemaker_stays_out_from_the_start_of_a_rollback(self) -> None:
+        self.new.configure("new", 9, SERVICES)
+        self.new.write_cib("Started")
+        self.old.write_conf(9, ())
+        self.old.configure("old", 10, SERVICES)
+        self.old.check("detach")
+        self.assertIn("rgmanager has", self.new.check("admit").stdout)
+
     def test_without_an_answer_pacemaker_waits_only_if_it_is_alone_and_a_rollback_is_possible(self) -> None:
         for nodes, can_return, status in ((1, True, 1), (2, True, 0), (1, False, 0)):
             self.new.configure("new", 9, SERVICES, can_return=can_return)

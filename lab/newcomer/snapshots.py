@@ -63,7 +63,8 @@ def failover_test(examiner: Examiner) -> None:
     """Each node gets its snapshot when the service has reached the node before it, after any check at the start."""
     site = examiner.site
     home = _owner(examiner)
-    first, second = _idle_nodes(examiner)
+    # The test follows the order of the upgrade, and does not repeat a move that has passed.
+    second, first = _idle_nodes(examiner)
     for node, predecessor in ((first, home), (second, first), (home, second)):
         with ThreadPoolExecutor() as pool:
             if predecessor is home:

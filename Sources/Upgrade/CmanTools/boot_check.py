@@ -224,7 +224,8 @@ def announce():
                 settings = Settings()
                 view = View("new", settings.version, settings.given)
                 if settings.side == "old":
-                    view = ClusterConf(CLUSTER_CONF).view()
+                    own = ClusterConf(CLUSTER_CONF).view()
+                    view = View("old", max(own.version, settings.version), list(own.services) + settings.given)
                 known = state
             send(settings, view)
         except Exception:

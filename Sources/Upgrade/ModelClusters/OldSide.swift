@@ -79,7 +79,11 @@ final class OldSide {
     func admitsPacemaker(on node: Node, enabling groups: Set<String>) -> Bool {
         guard let own = bootChecks[.new]?[node.name], own.canReturn else { return true }
         let answers = cluster.nodes.filter { $0.isOn && !$0.isNew && bootChecks[.old]?[$0.name] != nil }
-        return !answers.contains { $0.file.version >= own.version && !groups.isDisjoint(with: $0.file.services) }
+        return !answers.contains { old in
+            let check = bootChecks[.old]?[old.name]
+            let claimed = old.file.services + (check?.services ?? []).filter(\.isGiven).map(\.group)
+            return max(old.file.version, check?.version ?? 0) >= own.version && !groups.isDisjoint(with: claimed)
+        }
     }
 
     /// The node stays out if its version differs.

@@ -87,7 +87,7 @@ import Testing
         lose(victim, of: cluster)
         var returned = 0
         cluster.onChange = { [unowned cluster, all] in
-            guard victim.isNew, !cluster["n2"].file.services.isEmpty else { return }
+            guard victim.isNew, cluster.journal.contains(where: { $0.step == .handBack }) else { return }
             returned += 1
             #expect(!cluster.oldSide.admitsPacemaker(on: victim, enabling: all))
         }

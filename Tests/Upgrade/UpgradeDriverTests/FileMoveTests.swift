@@ -115,8 +115,19 @@ import Testing
         shop.expectService(onNew: false)
     }
 
+    @Test func aRelocationWhoseCopyFailsEndsOnTheGiver() throws {
+        let shop = Shop(size: 3)
+        shop.records.willCopy = { _, isLast in if isLast { throw Self.refusal } }
+        #expect(try shop.cluster.driver().apply().remedy?.contains("service:db runs on n1 again") == true)
+        shop.expectService(onNew: false)
+        shop.records.willCopy = { _, _ in }
+        #expect(try shop.cluster.driver().apply().reason == .firstNode)
+        shop.expectService(onNew: false)
+    }
+
     @Test func aFailedCopyAheadStopsNothing() throws {
         let shop = Shop()
+        try #require(try shop.cluster.driver().apply().reason == .firstNode)
         shop.records.willCopy = { _, _ in throw Self.refusal }
         let waiver = try #require(try shop.handOver().seen.first?.waiver)
         #expect(!shop.cluster.journal.contains { $0.step == .disableService })
@@ -125,6 +136,8 @@ import Testing
 
     @Test(arguments: [2, 4]) func nothingComesBackFromAFailedStart(size: Int) throws {
         let shop = Shop(size: size)
+        try #require(try shop.cluster.driver().apply().reason == .firstNode)
+        shop.records.calls = []
         shop.cluster.failsToStart = ["db"]
         #expect(try shop.handOver().outcome == .failed)
         #expect(!shop.records.calls.contains { $0.hasPrefix("copy n1") })

@@ -58,6 +58,8 @@ import Testing
             }
             daemons.cluster.onEntry = { _ in }
             daemons.kill()
+            // A cancelled rollback has left the services to their handover.
+            if move == .handover { #expect(try daemons.cluster.driver().apply().exitStatus == 0) }
             let end = try daemons.cluster.driver().rollBack(nil)
             #expect(end.outcome == .rolledBack, "\(end.text)")
             #expect(daemons.cluster.active(onNew: false) == all)

@@ -70,6 +70,7 @@ extension CmanState {
         file.version == revision.version && !file.services.isSuperset(of: oldServices.map(\.name))
     }
 
+    fileprivate var hasFencedUpgradedNode: Bool { !journal.fencedNodes.isDisjoint(with: progress.upgraded) }
     fileprivate var hasTwoSides: Bool { plan.nodes.count > 1 }
 
     private var addressesOfAllNodes: [String] {
@@ -101,10 +102,24 @@ extension CmanMethod {
 
     /// After a node was fenced or has returned. The next handover insists on the same update.
     func updateBootChecks() {
-        guard state.hasTwoSides, !state.newNodes.isEmpty else { return }
-        let change = ShellChange.updateBootCheck(state.bootCheck(of: .new))
-        let failures = site.make(.shell(change), on: state.newNodes.map(\.name))
+        guard state.hasTwoSides else { return }
+        let failures = [(BootCheck.Side.new, state.newNodes), (.old, state.oldNodes)].flatMap { side, nodes in
+            site.make(.shell(.updateBootCheck(state.bootCheck(of: side))), on: nodes.map(\.name))
+        }
         if !failures.isEmpty { noteBootCheck("does not know which nodes are fenced", failures) }
+    }
+
+    /// A fenced upgraded node could boot, and start its services, just before cluster.conf has them again. So the old
+    /// nodes claim them from the start of a rollback.
+    func claimServicesOfFencedNodes() throws {
+        guard state.hasFencedUpgradedNode, !state.journal.released.isEmpty else { return }
+        var claim = state.bootCheck(of: .old)
+        claim.version = state.revision.version + 1
+        claim.services = claim.services.map { .init(name: $0.name, group: $0.group, isGiven: true) }
+        let failures = site.make(.shell(.updateBootCheck(claim)), on: state.oldNodes.map(\.name))
+        if !failures.isEmpty { noteBootCheck("does not know of the rollback, so keep the fenced node off", failures) }
+        // It may have booted in the meantime.
+        try updateFencedNodes()
     }
 
     /// Before the first handover, and only while no service waits for it.

@@ -202,6 +202,7 @@ final class CmanMethod: MethodProcedure {
     func beginRollback(of name: String?) throws {
         try endRelocation()
         driver.options.isRollback = true
+        try claimServicesOfFencedNodes()
         try driver.visitToRollBack(for: name)
     }
 
