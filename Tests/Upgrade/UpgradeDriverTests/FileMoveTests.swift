@@ -125,6 +125,16 @@ import Testing
         shop.expectService(onNew: false)
     }
 
+    @Test func aRollbackLetsNoServiceFailOverWithoutItsFiles() throws {
+        let shop = Shop(.bridge, size: 5)
+        shop.cluster.plan.cman?.handovers[0].position = 2
+        shop.cluster.placement.set(CIBChange(.location(resource: "db", node: "n3", role: nil), "INFINITY"))
+        try #require(try shop.handOver().reason == .pointOfNoReturn)
+        let outcome = try shop.cluster.driver().rollBack(nil)
+        #expect(outcome.seen.compactMap(\.waiver?.text) == ["recorded:failover-of-service:db"], "\(outcome.text)")
+        #expect(shop.owner == FileHost("n3", isNew: true))
+    }
+
     @Test func aFailedCopyAheadStopsNothing() throws {
         let shop = Shop()
         try #require(try shop.cluster.driver().apply().reason == .firstNode)

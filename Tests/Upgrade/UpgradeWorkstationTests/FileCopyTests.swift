@@ -59,6 +59,7 @@ import UpgradeDriver
         try shop.oak.must("put /var/spool/till/first 1; echo QUEUE=/var/spool/till >> /etc/sysconfig/till")
         try #require(try shop.record() == [:])
         try #require(try shop.prepare().status == 0)
+        try shop.new.must("test -d /var/spool/till")
         for withQueues in [false, true] {
             _ = try shop.later.updateFiles(on: "elm", for: [Self.service], withQueues: withQueues)
             #expect(shop.new["/var/spool/till/first"] == (withQueues ? "1\n" : nil))

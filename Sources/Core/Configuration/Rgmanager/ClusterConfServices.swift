@@ -13,6 +13,14 @@ package struct ClusterConfServices: Sendable, Hashable {
         package var isRestricted: Bool { RgmanagerValue.number(element.value(of: "restricted")) != 0 }
         /// Whether it moves a service to a better node that joins.
         package var failsBack: Bool { RgmanagerValue.number(element.value(of: "nofailback")) == 0 }
+
+        /// The lowest wins. Nil for a node that is not a member.
+        package func priority(of node: String) -> Int? {
+            guard let member = members.first(where: { $0.value(of: "name") == node }) else { return nil }
+            let priority = RgmanagerValue.number(member.value(of: "priority"))
+            return RgmanagerValue.number(element.value(of: "ordered")) != 0 && (1...100).contains(priority)
+                ? priority : 0
+        }
     }
 
     /// A `<service>`, a `<vm>`, or a `<resourcegroup>` of early RHEL 4.

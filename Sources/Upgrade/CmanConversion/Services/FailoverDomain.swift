@@ -2,8 +2,6 @@ import Configuration
 
 /// A `<failoverdomain>` with the priorities of its members, as rgmanager reads them (fo_domain.c).
 struct FailoverDomain {
-    private static let validPriorities = 1...100
-
     /// The priority of each member. The lowest wins.
     private(set) var priorities: [String: Int] = [:]
     let isRestricted: Bool
@@ -14,17 +12,16 @@ struct FailoverDomain {
         failsBack = source.failsBack
         let element = elements[source.element]
         element.accept("name")
-        let isOrdered = element.takeNumericFlag("ordered", log: log) == true
-        for flag in ["restricted", "nofailback"] { element.takeNumericFlag(flag, log: log) }
+        for flag in ["ordered", "restricted", "nofailback"] { element.takeNumericFlag(flag, log: log) }
         for member in source.members.map({ elements[$0] }) {
             let name = member.take("name") ?? ""
-            let priority = RgmanagerValue.number(member.take("priority"))
+            member.accept("priority")
             guard nodes.contains(name), priorities[name] == nil else {
                 let reason = nodes.contains(name) ? "is listed twice" : "is not a <clusternode>"
                 log.note(.omitted, member.line, "the domain member \"\(name)\", which \(reason)")
                 continue
             }
-            priorities[name] = isOrdered && Self.validPriorities.contains(priority) ? priority : 0
+            priorities[name] = source.priority(of: name)
         }
         if isRestricted, priorities.isEmpty {
             log.refuse(

@@ -139,7 +139,8 @@ struct CmanVisit {
         let data = state.progress.visit?.hasStarted(.stop) == true ? [] : visit.moveGates.keepsData(without: node)
         let hasServices = !state.journal.released.isEmpty && state.progress.visit?.hasStarted(.stop) != true
         let disks = hasServices ? peersHaveDisks(on: .new) : []
-        let spared = [gate(.stop, [.newSideHealthy, .marginOfBothSides, .bridgeSpared] + data + disks)]
+        let files: [Check] = hasServices && state.movesFiles ? [.leavesNoLocalData] : []
+        let spared = [gate(.stop, [.newSideHealthy, .marginOfBothSides, .bridgeSpared] + data + disks + files)]
         var steps = hasServices ? state.provingDisks(of: state.journal.released.sorted(), until: .stop) : []
         if let host = state.bridgeHost(of: node) {
             let handover = position == 0 ? [] : send(.cman(.handBridgeOver)).when(.hasActiveBridge(node.name))

@@ -121,7 +121,7 @@ extension Check {
     package static let convertedData = Check(
         "converted-data",
         requires: "no data is converted, and the old programs may open what the new ones have used",
-        remedy: "Repair the service under Pacemaker",
+        remedy: "Keep the service under Pacemaker, or let the old programs open its data",
         risk: "Gives up the writes since the conversion, or lets an old server damage upgraded data."
     ) { try $0.handover.writesToConvertedData(in: $0.stageIndex, isRollback: $0.options.isRollback) }
 

@@ -75,6 +75,9 @@ extension Check {
         phase: .probe
     ) { try $0.failedRecords() }
 
+    /// Before an upgraded node leaves in a rollback, and Pacemaker moves its services.
+    static let leavesNoLocalData = recorded.variant { try $0.dataLeftBehind() }
+
     package static let prepared = Check(
         "prepared",
         requires: "the new system has the accounts and the local files of the services",
@@ -113,6 +116,17 @@ extension GateEvaluation {
         return failures.sorted { $0.key < $1.key }.map { node, cause in
             Obstacle(Problem(.unknown, "its record cannot be taken (\(cause)): fix that"), node: node)
                 .lasting(HandoverChecks.lag).offering(.recorded, of: node, ", or pass")
+        }
+    }
+
+    fileprivate func dataLeftBehind() throws -> [Obstacle] {
+        guard let node = gate.node?.name, let records = try site.systemRecords() else { return [] }
+        let sides = try sides
+        let names = sides.state.services(of: sides.state.journal.released).map(\.name)
+        return names.filter { sides.owners[$0] == node && records.mayHaveData(of: $0) }.map { name in
+            let text = "runs \(name), which Pacemaker would move without its local files: move it, and copy them"
+            let waiver = Waiver(.recorded, of: "failover-of-\(name)")
+            return Obstacle(.resource, node: node, text).final.offering(waiver, ", or pass")
         }
     }
 

@@ -33,7 +33,8 @@ extension CmanState {
         let text =
             "the new system's programs may have changed the data of \(Phrase.shortList(users.map(\.name))), and "
             + "the plan does not let the old ones open it: make sure that they can"
-        return [Obstacle(.resource, text).final.offering(.convertedData, of: "used-by-\(first.group)", " and pass")]
+        let lead = ", and pass --old-programs-may-open-data yes for all services, or"
+        return [Obstacle(.resource, text).final.offering(.convertedData, of: "used-by-\(first.group)", lead)]
     }
 
     /// If the plan has not measured the storage, any service may have some.

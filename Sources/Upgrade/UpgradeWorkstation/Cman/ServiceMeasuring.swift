@@ -213,8 +213,10 @@ extension CmanPlanner {
         guard let shortest = limits.map(\.seconds).min() else { return nil }
         let slow = limits.filter { $0.seconds > shortest }
         let exception = slow.first.map { ", or \(elapsedTime($0.seconds)) for \(Phrase.shortList(slow.map(\.name)))" }
-        return
-            "returns to rgmanager if the start of a resource takes more than \(elapsedTime(shortest))\(exception ?? "")"
+        let handover = cman.handovers.first { $0.services.contains { $0.name == service.name } }
+        let isBarred = plan.answers.oldProgramsMayOpenData != true && handover?.usersOfData.isEmpty == false
+        let result = isBarred ? "stays down, and waits for your decision," : "returns to rgmanager"
+        return "\(result) if the start of a resource takes more than \(elapsedTime(shortest))\(exception ?? "")"
     }
 
     private func conversion(of service: CmanPlan.Service) -> String? {

@@ -42,7 +42,7 @@ struct NodeNeeds {
                 versions.count { $0 == copy.tree.version }
                     <= (records[node]?.history[tree.path]?.contains(copy.tree.version) == true ? 1 : 0)
             }
-            if isOwn == true, !tree.isState {
+            if isOwn == true, !tree.isState, !service.isQueue(tree.path) {
                 deviations.append(tree.path)
             } else {
                 chosen[tree.path] = Copy(tree: tree, source: owner)

@@ -25,16 +25,28 @@ from path_kinds import DISTRIBUTION, PASSWORDS, SETTINGS, ancestors, is_within, 
 SECRETS_PER_FILE = 16
 FACT_LIMIT = 2000
 EXPECTED_LIMIT = 200
+# If a queue has more directories than this, they are its jobs.
+QUEUE_DIRECTORIES = 20
 # How many entries of a shared file system are looked at.
 SAMPLE = 20000
 
 
-def describe_place(path):
-    # type: (str) -> dict[str, object]
-    status = os.stat(path)
+def describe_place(path, status):
+    # type: (str, os.stat_result) -> dict[str, object]
     names = owner(status)
     mode = stat.S_IMODE(status.st_mode)
-    return {"path": path, "isFile": os.path.isfile(path), "mode": mode, "user": names[0], "group": names[1]}
+    return {"path": path, "isFile": stat.S_ISREG(status.st_mode), "mode": mode, "user": names[0], "group": names[1]}
+
+
+def queue_places(tree, entries):
+    # type: (str, list[tuple[str, os.stat_result]]) -> list[dict[str, object]]
+    """A queue arrives only with its service, but the test start already needs its directories."""
+    if not is_within(tree, ["/var/spool"]):
+        return []
+    found = [(path, status) for path, status in entries if stat.S_ISDIR(status.st_mode) and is_printable(path)]
+    if len(found) > QUEUE_DIRECTORIES:
+        found = found[:1]
+    return [describe_place(path, status) for path, status in found]
 
 
 def is_default(path, packages):
@@ -152,6 +164,7 @@ class Survey:
         for path in needs.state:
             state.update(dict.fromkeys(ancestors(path)))
         trees = []
+        queues = []  # type: list[dict[str, object]]
         has_data = False
         requirements = self.requirements(service, needs)
         for tree in ordered(list(needs.trees)):
@@ -161,6 +174,7 @@ class Survey:
                 entries = self.saved[tree]
                 trees.append({"path": tree, "version": version(entries), "isState": tree in state})
                 has_data = has_data or bool([path for path, status in entries if may_be_data(path, status)])
+                queues += queue_places(tree, entries)
                 for path, status in entries:
                     needs.accounts.add(status.st_uid, status.st_gid)
                     if PASSWORDS.match(path) and stat.S_ISREG(status.st_mode):
@@ -183,7 +197,7 @@ class Survey:
                 "hasData": has_data,
                 "written": [path for path in ordered(needs.state) if is_in_tree(path) and is_printable(path)],
                 "expected": [path for path in expected if not is_within(path, self.loose)],
-                "places": [describe_place(path) for path in places],
+                "places": [describe_place(path, os.stat(path)) for path in places] + queues,
                 "packages": needs.used,
                 "programs": [path for path in ordered(list(needs.programs)) if is_printable(path)],
                 "servers": ordered(needs.servers),
