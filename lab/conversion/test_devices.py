@@ -101,7 +101,9 @@ class DeviceTests(WithPython3):
             "$python" "$0" write $token m
             [ $round != 2 ] && confined= || confined="setpriv --bounding-set=-sys_rawio"
             offset=$($confined "$python" "$0" list $device identity token:$token mount:m | sed -n 's/^token [^ ]* //p')
-            for each in $loops; do "$python" "$0" list $each identity token:$token offset:$offset | grep -c ^token || :; done
+            for each in $loops; do
+                "$python" "$0" list $each identity token:$token offset:$offset | grep -c ^token || :
+            done
             "$python" "$0" remove m
         done; ls -A m | grep -c proof; exit"""
         for name, making in {

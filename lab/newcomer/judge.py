@@ -1,4 +1,4 @@
-"""Judges a move by what the clients were told, and by what is on the disks. It believes nothing that the driver says."""
+"""Judges a move by what the clients were told, and by what is on the disks, but never by the driver's word."""
 
 import contextlib
 import hashlib

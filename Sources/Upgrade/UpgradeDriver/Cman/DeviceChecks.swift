@@ -282,7 +282,8 @@ struct DeviceChecks {
         }
     }
 
-    /// For the hold and the dry run, which change nothing: the latest proofs, and the copies that are older than a mount.
+    /// For the hold and the dry run, which change nothing: the latest proofs, and the copies that are older than a
+    /// mount.
     var copiesOnUpgradedNodes: [Obstacle] {
         let nodes = state.newNodes.map(\.name).filter { snapshot.survey.failures[$0] == nil }
         let users = state.resources(of: state.handoversWithStorage).map(\.name)
