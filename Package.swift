@@ -113,7 +113,7 @@ Part.core.module("Captures", ["CLZ4", "CPcap", "CZlib", "CZstd", "WireFormat"], 
 Part.core.module("Reporting", ["CCrypto"], embedsFiles: true)
 Part.core.module("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", logging], heat: .hot)
 Part.core.module("Unpacking", ["CArchive"])
-Part.core.module("YAMLReading", ["CLibYAML"])
+Part.core.module("YAMLReading", ["CLibYAML", "Reporting"])
 Part.core.module(
     "Configuration",
     [
@@ -197,7 +197,7 @@ Part.bridge.module(
     "BridgeConfiguration",
     [
         "BridgeStandby", "ClusterServices", "CmanNode", "Configuration", "EngineKit", "LinuxRuntime", "Reporting",
-        "TotemNode", "TotemWire", "WireFormat",
+        "TotemNode", "TotemWire", "WireFormat", "YAMLReading",
     ]
 )
 Part.bridge.module(
@@ -279,7 +279,8 @@ Part.relay.module(
     "GatewayProgram",
     [
         "CSSL", "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "RelayStatusAPI",
-        "Reporting", "RingGateway", "StatusAPI", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat", logging,
+        "Reporting", "RingGateway", "StatusAPI", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat", "YAMLReading",
+        logging,
     ],
     heat: .hot
 )
@@ -382,7 +383,7 @@ Part.decoder.module(
     "Compat",
     [
         "CCompat", "Captures", "CompatWire", "Configuration", "Dissection", "EngineKit", "Fixtures", "Laboratory",
-        "LinuxRuntime", "Reporting", "TotemWire", "WireFormat",
+        "LinuxRuntime", "Reporting", "TotemWire", "WireFormat", "YAMLReading",
     ],
     heat: .cold,
     embedsFiles: true

@@ -4,6 +4,7 @@ import LinuxRuntime
 import Reporting
 import TotemWire
 import WireFormat
+import YAMLReading
 
 /// Interprets bridge.yaml, and combines the two files that it names.
 struct BridgeSettingsReader {

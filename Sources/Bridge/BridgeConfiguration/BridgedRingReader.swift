@@ -1,6 +1,7 @@
 import Configuration
 import TotemWire
 import WireFormat
+import YAMLReading
 
 /// Reads the `totem` section of bridge.yaml: the ring's dialect, and its members' configuration file.
 struct BridgedRingReader {

@@ -4,6 +4,7 @@ import EngineKit
 import LinuxRuntime
 import Reporting
 import TotemNode
+import YAMLReading
 
 /// The section `fencing` of bridge.yaml (docs/upgrade/bridge-fencing.md).
 package struct FencingSettings: Sendable, Hashable {

@@ -3,6 +3,7 @@ import Configuration
 import LinuxRuntime
 import Reporting
 import WireFormat
+import YAMLReading
 
 /// The section `standby` of bridge.yaml (docs/upgrade/standby-bridge.md).
 package struct StandbySettings: Sendable, Hashable {

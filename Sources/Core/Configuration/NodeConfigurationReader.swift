@@ -3,6 +3,7 @@ import EngineKit
 import LinuxRuntime
 import TotemNode
 import WireFormat
+import YAMLReading
 
 /// Interprets the YAML configuration of one member.
 struct NodeConfigurationReader {

@@ -2,6 +2,7 @@ import CmanNode
 import EngineKit
 import TotemNode
 import TotemWire
+import YAMLReading
 
 /// Timers that a YAML file changes, by the names of the protocols' own settings.
 package enum TimerOverrides {

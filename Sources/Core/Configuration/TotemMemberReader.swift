@@ -6,6 +6,7 @@ import TotemNode
 import TotemSecurity
 import TotemWire
 import WireFormat
+import YAMLReading
 
 /// Interprets the YAML configuration of one Totem processor.
 struct TotemMemberReader {

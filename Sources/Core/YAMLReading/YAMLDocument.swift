@@ -179,7 +179,11 @@ private struct YAMLEvents: ~Copyable {
             let event = try next()
             if event.type == YAML_MAPPING_END_EVENT { return entries }
             let key = try node(event, depth: depth + 1)
-            if let name = key.text, !names.insert(name).inserted {
+            guard let name = key.text else {
+                let remedy = "remove its brackets, or put it in quotes"
+                throw YAMLProblem(reason: "a key is not a string", remedy: remedy, line: key.line)
+            }
+            guard names.insert(name).inserted else {
                 throw YAMLProblem(reason: "duplicate key \(name)", remedy: "remove one of the two", line: key.line)
             }
             entries.append(YAMLNode.Entry(key: key, value: try node(next(), depth: depth + 1)))

@@ -12,6 +12,9 @@ public struct YAMLNode: Sendable {
     public struct Entry: Sendable {
         public var key: YAMLNode
         public var value: YAMLNode
+
+        /// The text of `key`, which is always a scalar.
+        var name: String { key.text ?? "" }
     }
 
     public let content: Content

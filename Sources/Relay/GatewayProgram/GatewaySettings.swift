@@ -5,6 +5,7 @@ import LinuxRuntime
 import Reporting
 import RingGateway
 import WireFormat
+import YAMLReading
 
 /// A gateway.yaml, together with the files that it names (docs/upgrade/gateway.md#configuration).
 public struct GatewaySettings {

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 import TotemNode
 import TotemWire
+import YAMLReading
 
 @testable import Configuration
 

@@ -71,6 +71,7 @@ import Testing
 
     @Test(arguments: [
         ("stock", "a, a", "each once"), ("stock", "\"\"", "1 to 128"),
+        ("stock", "stock: ", "groups[0] is not a string"), ("stock", "[stock]", "groups[0] is not a string"),
         ("name: east", "name: ../x", "not a valid, unique ring name"),
         ("listen", "connect: x, listen", "either listen or connect"), (":5420", "", "with a port"),
         ("peer: ", "#", "list two rings"),

@@ -1,4 +1,6 @@
 import Fixtures
+import Reporting
+import YAMLReading
 
 /// The results that a run is expected to have (`--expect`). A cell that no entry matches is expected to pass.
 package struct KnownResults: Sendable {
@@ -34,18 +36,12 @@ package struct KnownResults: Sendable {
     init(yaml: String, file: String) throws {
         let root = try YAMLFile(text: yaml, path: file)
         try root.allowOnly(["format", "cells"])
-        guard let format = Int((try? root.text("format")) ?? "1"), (1...Self.currentFormat).contains(format) else {
-            throw root.error("the format is unknown; use \(Self.currentFormat)", key: "format")
-        }
-        self.format = format
-        for (pattern, value) in try root.mapping("cells") {
-            let results = try value.scalarText().split(separator: ",").map { String($0.drop { $0 == " " }) }
+        format = try root.number("format", 1...Self.currentFormat) ?? 1
+        for (pattern, entry) in try root.section("cells")?.entries ?? [] {
+            let results = try entry.requiredText(pattern).split(separator: ",").map { String($0.drop { $0 == " " }) }
             guard !results.isEmpty, results.allSatisfy({ Self.words.contains($0) || $0.hasPrefix("defect of ") }) else {
-                throw value.error(
-                    """
-                    the result of \(pattern) is unknown; use \(Self.words.joined(separator: ", ")) or 'defect of BUILD'
-                    """
-                )
+                let remedy = "use \(Self.words.joined(separator: ", ")) or 'defect of BUILD'"
+                throw entry.error("the result is unknown", key: pattern, remedy: remedy)
             }
             entries.append(Entry(pattern: pattern, results: results))
         }
@@ -59,7 +55,9 @@ package struct KnownResults: Sendable {
     }
 
     var yaml: String {
-        let lines = entries.map { "  \(yamlText($0.pattern)): \(yamlText($0.results.joined(separator: ", ")))\n" }
+        let lines = entries.map {
+            "  \(YAMLText.scalar($0.pattern)): \(YAMLText.scalar($0.results.joined(separator: ", ")))\n"
+        }
         return "format: \(format)\n" + (lines.isEmpty ? "cells: {}\n" : "cells:\n" + lines.joined())
     }
 
@@ -68,7 +66,7 @@ package struct KnownResults: Sendable {
 
     func allows(_ verdict: Verdict, of cell: String) -> Bool {
         let hasPassed = verdict == .pass || verdict == .restricted
-        // Up to 0.3.0, every refusal was `unsupported`.
+        // Stored files may call a refusal `unsupported`.
         if verdict == .refused, expected(of: cell).contains(Verdict.unsupported.word) { return true }
         return expected(of: cell).contains { $0 == verdict.word || $0 == verdict.kind || $0 == "flaky" && hasPassed }
     }

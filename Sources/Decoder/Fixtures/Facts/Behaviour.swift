@@ -1,3 +1,6 @@
+import Reporting
+import YAMLReading
+
 /// The behaviour of every capture of a scenario, regardless of its packet counts, times, ring numbers and addresses.
 public struct Behaviour: Sendable, Hashable {
     /// Rings by their members. Each node goes through those that it belongs to in this order; other rings may come
@@ -21,19 +24,21 @@ public struct Behaviour: Sendable, Hashable {
     init(_ section: YAMLFile) throws {
         try section.allowOnly(["rings", "absent_rings", "leaves", "messages", "absent_messages", "crossings"])
         func rings(_ key: String) throws -> [[UInt32]] {
-            try section.list(key).map { ring in
+            try (section.sections(key) ?? []).map { ring in
                 try ring.allowOnly(["members"])
-                let members = Set(try ring.numbers("members")).sorted()
-                guard !members.isEmpty else { throw ring.error("name at least one node", key: "members") }
+                let members = Set<UInt32>(try ring.numbers("members") ?? []).sorted()
+                guard !members.isEmpty else {
+                    throw ring.error("there are none", key: "members", remedy: "name at least one node")
+                }
                 return members
             }
         }
         self.rings = try rings("rings")
         absentRings = try rings("absent_rings")
-        leaves = try section.numbers("leaves")
-        messages = try section.texts("messages")
-        absentMessages = try section.texts("absent_messages")
-        crossings = try section.list("crossings").map(ExpectedCrossing.init)
+        leaves = try section.numbers("leaves") ?? []
+        messages = try section.texts("messages") ?? []
+        absentMessages = try section.texts("absent_messages") ?? []
+        crossings = try (section.sections("crossings") ?? []).map(ExpectedCrossing.init)
     }
 
     /// Its section of `expected.yaml`.
@@ -45,7 +50,7 @@ public struct Behaviour: Sendable, Hashable {
         }
         if !leaves.isEmpty { text += "  leaves: \(leaves)\n" }
         for (key, list) in [("messages", messages), ("absent_messages", absentMessages)] where !list.isEmpty {
-            text += "  \(key): [\(list.map(yamlText).joined(separator: ", "))]\n"
+            text += "  \(key): [\(list.map(YAMLText.scalar).joined(separator: ", "))]\n"
         }
         if !crossings.isEmpty { text += "  crossings:\n" + crossings.map { "    - \($0.yaml)\n" }.joined() }
         return text

@@ -1,4 +1,5 @@
 import Reporting
+import YAMLReading
 
 extension Expectations {
     /// Reads the text of `expected.yaml`; `file` names it in errors.
@@ -10,28 +11,32 @@ extension Expectations {
             "behaviour",
         ])
         self.init()
-        source = try root.text("source")
-        isDraft = try root.flag("draft")
+        source = try root.requiredText("source")
+        isDraft = try root.flag("draft") ?? false
         packets = try root.number("packets") ?? 0
         malformed = try root.number("malformed") ?? 0
-        for (name, value) in try root.mapping("messages") { messages[name] = try value.requiredNumber() }
-        views = try root.list("views").map { try MembershipView($0) }
-        formations = try root.list("formations").map { try RingFormation($0) }
-        incompleteLogs = try root.numbers("incomplete_logs")
-        departures = try root.list("departures").map { try Departure($0) }
-        receptions = try root.list("receptions").map { try Reception($0) }
+        for (name, entry) in try root.section("messages")?.entries ?? [] {
+            messages[name] = try entry.requiredNumber(name) as Int
+        }
+        views = try (root.sections("views") ?? []).map { try MembershipView($0) }
+        formations = try (root.sections("formations") ?? []).map { try RingFormation($0) }
+        incompleteLogs = try root.numbers("incomplete_logs") ?? []
+        departures = try (root.sections("departures") ?? []).map { try Departure($0) }
+        receptions = try (root.sections("receptions") ?? []).map { try Reception($0) }
         if let section = try root.section("behaviour") { behaviour = try Behaviour(section) }
     }
 
     /// The text of `expected.yaml`, which parses back to an equal value.
     public var yaml: String {
-        var text = "source: \(yamlText(source))\n"
+        var text = "source: \(YAMLText.scalar(source))\n"
         if isDraft { text += "draft: true\n" }
         if packets > 0 { text += "packets: \(packets)\n" }
         if malformed > 0 { text += "malformed: \(malformed)\n" }
         if !messages.isEmpty {
             text += "messages:\n"
-            for (name, count) in messages.sorted(by: { $0.key < $1.key }) { text += "  \(yamlText(name)): \(count)\n" }
+            for (name, count) in messages.sorted(by: { $0.key < $1.key }) {
+                text += "  \(YAMLText.scalar(name)): \(count)\n"
+            }
         }
         text += Self.section("views", views.map(\.yaml))
         text += Self.section("formations", formations.map(\.yaml))
@@ -64,17 +69,17 @@ extension MembershipView {
         self.init(
             at: try section.requiredSeconds("at"),
             node: try section.requiredNumber("node"),
-            members: try section.numbers("members"),
+            members: try section.numbers("members") ?? [],
             generation: try section.number("generation"),
-            ring: try section.optionalText("ring"),
-            isQuorate: try section.optionalFlag("quorate")
+            ring: try section.text("ring"),
+            isQuorate: try section.flag("quorate")
         )
     }
 
     fileprivate var yaml: String {
         var parts = ["at: \(yamlSeconds(at))", "node: \(node)"]
         if let generation { parts.append("generation: \(generation)") }
-        if let ring { parts.append("ring: \(yamlText(ring))") }
+        if let ring { parts.append("ring: \(YAMLText.scalar(ring))") }
         parts.append("members: \(list(members))")
         if let isQuorate { parts.append("quorate: \(isQuorate)") }
         return "{\(parts.joined(separator: ", "))}"
@@ -86,24 +91,24 @@ extension RingFormation {
         try section.allowOnly(["node", "ring", "members"])
         self.init(
             node: try section.requiredNumber("node"),
-            ring: try section.optionalText("ring"),
-            members: try section.numbers("members")
+            ring: try section.text("ring"),
+            members: try section.numbers("members") ?? []
         )
     }
 
     fileprivate var yaml: String {
-        "{node: \(node), \(ring.map { "ring: \(yamlText($0)), " } ?? "")members: \(list(members))}"
+        "{node: \(node), \(ring.map { "ring: \(YAMLText.scalar($0)), " } ?? "")members: \(list(members))}"
     }
 }
 
 extension Departure {
     fileprivate init(_ section: YAMLFile) throws {
         try section.allowOnly(["at", "node", "how"])
-        let word = try section.text("how")
-        guard let manner = Manner(rawValue: word) else {
-            throw section.error("\(word) is not a known kind of departure", key: "how")
-        }
-        self.init(at: try section.requiredSeconds("at"), node: try section.requiredNumber("node"), manner: manner)
+        self.init(
+            at: try section.requiredSeconds("at"),
+            node: try section.requiredNumber("node"),
+            manner: try section.choice("how")
+        )
     }
 
     fileprivate var yaml: String {
@@ -114,43 +119,39 @@ extension Departure {
 extension Reception {
     fileprivate init(_ section: YAMLFile) throws {
         try section.allowOnly(["receiver", "node", "process", "service", "hash", "places", "from", "until", "messages"])
-        let service = try section.text("service")
-        guard let known = Service(rawValue: service) else {
-            throw section.error("\(service) is not a known service", key: "service")
-        }
-        let hash = try section.text("hash")
-        guard let kind = ContentHash(rawValue: hash) else {
-            throw section.error("\(hash) is not a known hash", key: "hash")
-        }
         self.init(
-            receiver: try section.text("receiver"),
+            receiver: try section.requiredText("receiver"),
             node: try section.requiredNumber("node"),
-            service: known,
-            hash: kind
+            service: try section.choice("service"),
+            hash: try section.choice("hash")
         )
         process = try section.number("process") ?? 0
-        places = try section.texts("places")
+        places = try section.texts("places") ?? []
         from = try section.seconds("from")
         until = try section.seconds("until")
-        messages = try section.texts("messages").map { line in
+        messages = try (section.texts("messages") ?? []).map { line in
             guard let message = DeliveredMessage(line: line) else {
-                throw section.error("\(line) is not a valid message", key: "messages")
+                throw section.error(
+                    "\(line) is not a valid message",
+                    key: "messages",
+                    remedy: "write SENDER/PROCESS LENGTH HASH PLACE"
+                )
             }
             return message
         }
     }
 
     fileprivate var yaml: String {
-        var text = "receiver: \(yamlText(receiver))\n    node: \(node)\n"
+        var text = "receiver: \(YAMLText.scalar(receiver))\n    node: \(node)\n"
         if process != 0 { text += "    process: \(process)\n" }
         text += "    service: \(service.rawValue)\n    hash: \(hash.rawValue)\n"
-        if !places.isEmpty { text += "    places: [\(places.map(yamlText).joined(separator: ", "))]\n" }
+        if !places.isEmpty { text += "    places: [\(places.map(YAMLText.scalar).joined(separator: ", "))]\n" }
         if let from { text += "    from: \(yamlSeconds(from))\n" }
         if let until { text += "    until: \(yamlSeconds(until))\n" }
         if messages.isEmpty {
             text += "    messages: []"
         } else {
-            text += "    messages:\n" + messages.map { "      - \(yamlText($0.line))" }.joined(separator: "\n")
+            text += "    messages:\n" + messages.map { "      - \(YAMLText.scalar($0.line))" }.joined(separator: "\n")
         }
         return text
     }

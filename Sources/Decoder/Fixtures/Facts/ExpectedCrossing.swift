@@ -1,4 +1,5 @@
 import Crossing
+import YAMLReading
 
 /// Something that a node's proxy does on its behalf in every recording of a scenario.
 struct ExpectedCrossing: Sendable, Hashable {
@@ -29,14 +30,11 @@ struct ExpectedCrossing: Sendable, Hashable {
 
     init(_ entry: YAMLFile) throws {
         try entry.allowOnly(["what", "node", "from"])
-        guard let kind = Kind(rawValue: try entry.text("what")) else {
-            throw entry.error("use one of \(Kind.allCases.map(\.rawValue).joined(separator: ", "))", key: "what")
-        }
-        let from = try entry.text("from")
+        kind = try entry.choice("what")
+        let from = try entry.requiredText("from")
         guard let side = Side.allCases.first(where: { "\($0.name)" == from }) else {
-            throw entry.error("use legacy or ring", key: "from")
+            throw entry.error("\(from) is unknown", key: "from", remedy: "write legacy or ring")
         }
-        self.kind = kind
         self.side = side
         node = try entry.requiredNumber("node")
     }

@@ -1,3 +1,6 @@
+import Reporting
+import YAMLReading
+
 /// Where a capture comes from.
 public struct Provenance: Sendable, Hashable {
     public enum Kind: String, Sendable, Hashable, CaseIterable {
@@ -67,48 +70,47 @@ public struct FixtureSettings: Sendable, Hashable {
             "skips",
         ])
         self.init()
-        captures = try root.texts("captures")
-        guard !captures.isEmpty else { throw root.error("name at least one capture", key: "captures") }
-        dialect = try root.text("dialect")
-        shows = try root.text("shows")
-        keys = try root.texts("keys")
-        clusters = try root.texts("clusters")
-        reports = try root.texts("reports")
-        requirements = try root.texts("requirements")
-        for (check, reason) in try root.mapping("skips") { skips[check] = try reason.scalarText() }
+        captures = try root.texts("captures") ?? []
+        guard !captures.isEmpty else {
+            throw root.error("there are none", key: "captures", remedy: "name at least one capture")
+        }
+        dialect = try root.requiredText("dialect")
+        shows = try root.requiredText("shows")
+        keys = try root.texts("keys") ?? []
+        clusters = try root.texts("clusters") ?? []
+        reports = try root.texts("reports") ?? []
+        requirements = try root.texts("requirements") ?? []
+        for (check, entry) in try root.section("skips")?.entries ?? [] { skips[check] = try entry.requiredText(check) }
         if let section = try root.section("provenance") {
             try section.allowOnly(["kind", "by", "when", "versions", "page"])
-            let word = try section.text("kind")
-            guard let kind = Provenance.Kind(rawValue: word) else {
-                throw section.error("\(word) is neither recorded nor constructed", key: "kind")
-            }
-            provenance.kind = kind
-            provenance.by = try section.optionalText("by")
-            provenance.when = try section.optionalText("when")
-            provenance.versions = try section.optionalText("versions")
-            provenance.page = try section.optionalText("page")
+            provenance.kind = try section.choice("kind")
+            provenance.by = try section.text("by")
+            provenance.when = try section.text("when")
+            provenance.versions = try section.text("versions")
+            provenance.page = try section.text("page")
         } else {
-            throw root.error("is missing: who recorded it, when, and what ran", key: "provenance")
+            throw root.error("it is missing", key: "provenance", remedy: "say who recorded it, when, and what ran")
         }
-        nodes = try root.list("nodes").map { node in
+        nodes = try (root.sections("nodes") ?? []).map { node in
             try node.allowOnly(["id", "name", "addresses"])
             return FixtureNode(
                 id: try node.requiredNumber("id"),
-                name: try node.text("name"),
-                addresses: try node.texts("addresses")
+                name: try node.requiredText("name"),
+                addresses: try node.texts("addresses") ?? []
             )
         }
     }
 
     /// The text of `fixture.yaml`.
     public var yaml: String {
-        var text = "captures: \(Self.list(captures))\ndialect: \(dialect)\nshows: \(yamlText(shows))\nprovenance:\n"
+        var text =
+            "captures: \(Self.list(captures))\ndialect: \(dialect)\nshows: \(YAMLText.scalar(shows))\nprovenance:\n"
         text += "  kind: \(provenance.kind.rawValue)\n"
         for (key, value) in [
             ("by", provenance.by), ("when", provenance.when), ("versions", provenance.versions),
             ("page", provenance.page),
         ] {
-            if let value { text += "  \(key): \(yamlText(value))\n" }
+            if let value { text += "  \(key): \(YAMLText.scalar(value))\n" }
         }
         for (key, values) in [("keys", keys), ("clusters", clusters), ("reports", reports)] where !values.isEmpty {
             text += "\(key): \(Self.list(values))\n"
@@ -116,12 +118,15 @@ public struct FixtureSettings: Sendable, Hashable {
         if !nodes.isEmpty {
             text += "nodes:\n"
             for node in nodes {
-                text += "  - {id: \(node.id), name: \(yamlText(node.name)), addresses: \(Self.list(node.addresses))}\n"
+                text +=
+                    "  - {id: \(node.id), name: \(YAMLText.scalar(node.name)), addresses: \(Self.list(node.addresses))}\n"
             }
         }
         if !skips.isEmpty {
             text += "skips:\n"
-            for (check, reason) in skips.sorted(by: { $0.key < $1.key }) { text += "  \(check): \(yamlText(reason))\n" }
+            for (check, reason) in skips.sorted(by: { $0.key < $1.key }) {
+                text += "  \(check): \(YAMLText.scalar(reason))\n"
+            }
         }
         if !requirements.isEmpty {
             text += "requirements:\n  [\n"
@@ -139,6 +144,6 @@ public struct FixtureSettings: Sendable, Hashable {
     }
 
     private static func list(_ texts: [String]) -> String {
-        "[\(texts.map { $0.contains(",") ? "\"\($0)\"" : yamlText($0) }.joined(separator: ", "))]"
+        "[\(texts.map(YAMLText.scalar).joined(separator: ", "))]"
     }
 }

@@ -57,11 +57,5 @@ package enum BridgeFileWriter {
         }
     }
 
-    package static func quoted(_ text: String) -> String {
-        let escaped = text.unicodeScalars.map { scalar in
-            let isPlain = (" "..."~").contains(scalar) && scalar != "\"" && scalar != "\\"
-            return isPlain ? String(scalar) : "\\U\(Hex.digits(scalar.value, width: 8))"
-        }
-        return "\"\(escaped.joined())\""
-    }
+    package static func quoted(_ text: String) -> String { YAMLText.quoted(text) }
 }
