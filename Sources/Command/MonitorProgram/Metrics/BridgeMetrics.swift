@@ -120,10 +120,8 @@ extension ProgramMetrics {
             "Messages and requests of a side's nodes that the bridge refused, by reason.",
             sides.flatMap { side in
                 // Include the reasons that only a later version knows. Reasons that have not occurred are 0, so that
-                // the first refusal shows as an increase. Nothing is refused as `serviceGroup`, but released monitors
-                // have that series.
-                Set(Refusal.allCases.map(\.rawValue) + ["serviceGroup"]).union(side.counters.refused.keys).sorted().map
-                {
+                // the first refusal shows as an increase.
+                Set(Refusal.allCases.map(\.rawValue)).union(side.counters.refused.keys).sorted().map {
                     reason -> (MetricsText.Labels, UInt64) in
                     (["side": side.name, "reason": reason], side.counters.refused[reason] ?? 0)
                 }

@@ -16,13 +16,7 @@ struct FixturesRefreshCommand: ParsableCommand {
     @Argument(help: ArgumentHelp("Fixtures, by name or by a part of it.", valueName: "name"))
     var names: [String]
 
-    @Flag(help: ArgumentHelp("Has no effect: the project's tests replay the recorded daemons.", visibility: .hidden))
-    var replay = false
-
     func run() throws {
-        if replay {
-            StandardError.write("ringbridge: --replay has no effect: `make test-long` replays the recorded daemons\n")
-        }
         let draft = FixtureDraft(options.catalogue)
         for fixture in try options.catalogue.fixtures(matching: names) {
             try draft.refresh(fixture)

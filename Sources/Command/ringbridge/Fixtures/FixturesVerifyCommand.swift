@@ -29,12 +29,6 @@ struct FixturesVerifyCommand: ParsableCommand {
     @Option(help: "How many fixtures are checked at a time.")
     var jobs = 2
 
-    @Flag(
-        inversion: .prefixedNo,
-        help: ArgumentHelp("Has no effect: the project's tests replay the recorded daemons.", visibility: .hidden)
-    )
-    var replay: Bool?
-
     @Flag(help: "List the requirements that no fixture exercises.")
     var coverage = false
 
@@ -58,9 +52,6 @@ struct FixturesVerifyCommand: ParsableCommand {
     }
 
     func run() throws {
-        if replay == true {
-            StandardError.write("ringbridge: --replay has no effect: `make test-long` replays the recorded daemons\n")
-        }
         let catalogue = options.catalogueForReading()
         // Requirements describe the stored captures.
         let requirements = capture.isEmpty || coverage ? try catalogue.requirements() : nil
@@ -72,10 +63,6 @@ struct FixturesVerifyCommand: ParsableCommand {
             fixtures = [
                 try Fixture.one(of: fixtures, named: names, for: "--capture").with(captures: capture, keys: key)
             ]
-        }
-        // Earlier versions checked replay.yaml by default, so warn that this one does not.
-        if replay != false, case let count = fixtures.count(where: \.hasReplay), count > 0 {
-            StandardError.write("ringbridge: replay.yaml is not checked (fixtures that have one: \(count))\n")
         }
         let run = VerificationRun(fixtures: fixtures, requirements: requirements)
         let results = run.results(jobs: jobs) { print($0.line) }

@@ -69,9 +69,6 @@ public struct Fixture: Sendable {
         return lasting
     }
 
-    /// Whether it has a `replay.yaml`, which holds the results of a check that no longer exists.
-    public var hasReplay: Bool { FileManager.default.fileExists(atPath: "\(directory)/replay.yaml") }
-
     /// The decoder's expected output, one line per packet; nil if the fixture stores none.
     public func summary() throws -> String? {
         let path = "\(directory)/summary.txt"
