@@ -15,7 +15,6 @@ struct RelayProcess: LoopParticipant {
     private var setup: RelaySetup
     private let upgrade: CompletionRecord.Upgrade
     private let isStandIn: Bool
-    private let mayIntercept: Bool
     private let logger: Logger
     private let sockets: RelaySockets
     private let routing: RoutingKeeper
@@ -87,7 +86,6 @@ struct RelayProcess: LoopParticipant {
             logger: logger
         )
         routing = try RoutingKeeper(setup, logger: logger)
-        mayIntercept = succession.mayIntercept
         files = try RelayFileWatch(setup.saved.inputs, record)
         try registry.watch(routing.wakeUp.reading, as: Self.routingToken)
         try registry.watch(files.wakeUp.reading, as: Self.filesToken)
@@ -310,15 +308,6 @@ struct RelayProcess: LoopParticipant {
 
     /// Redirects the daemon's packets to the relay.
     private mutating func intercept(at now: Instant) {
-        if !mayIntercept, !isReady, daemon.isTaken {
-            logger.error(
-                """
-                no other relay confirms the bypass. If the upgrade is complete, leave this one stopped. \
-                Otherwise \(RelayError.daemonWasCutOff)
-                """
-            )
-            exit(2)
-        }
         intercepts = true
         sockets.setBypassed(false, at: now)
         save()

@@ -5,7 +5,7 @@ import Reporting
 /// The record that the guard has failed this node, with the operator's next step
 /// (docs/reference/formats.md#the-record-of-the-guards-action).
 ///
-/// It is a separate file, written only by the guard, because the relay may be dead, hung or of an earlier version.
+/// It is a separate file, written only by the guard, because the relay may be dead or hung.
 public struct GuardAction: Codable, Sendable, Equatable {
     /// A process that the guard killed.
     public struct Process: Codable, Sendable, Hashable {

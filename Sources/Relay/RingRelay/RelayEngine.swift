@@ -218,10 +218,18 @@ public struct RelayEngine: Sendable {
         do throws(WireError) {
             let greeting = try RelayGreeting(reading: datagram)
             let rest = UnsafeRawBufferPointer(rebasing: datagram.dropFirst(GreetingExtension.offset))
-            let tail = rest.isEmpty ? nil : try GreetingExtension(reading: rest)
-            if neighbours.receive(greeting, tail, from: node, on: path, at: now, into: &effects) {
-                translator.memory.names.forget(node)
-            }
+            let isNew =
+                rest.isEmpty
+                ? neighbours.receive(outdated: greeting, from: node, at: now, into: &effects)
+                : neighbours.receive(
+                    greeting,
+                    try GreetingExtension(reading: rest),
+                    from: node,
+                    on: path,
+                    at: now,
+                    into: &effects
+                )
+            if isNew { translator.memory.names.forget(node) }
         } catch {
             refuse(.unreadable(error), from: node, into: &effects)
         }

@@ -135,14 +135,20 @@ import VirtualNetworking
         #expect(record.phase == .committed ? relays.findings(2)?.holdouts == [3] : relays.intercepts(2) == true)
     }
 
-    @Test func anEarlierRelayIsNamedAndDoesNotHoldTheBypass() throws {
+    @Test func aRelayThatIsTooOldStaysInTheRingAndHoldsUpTheBypass() throws {
         var relays = Relays()
-        relays.earlier = [2]
-        relays.upgrade(3, 2)
-        #expect(relays.findings(3)?.earlierRelays == [2])
-        #expect(try relays.destination(from: 3, to: 2) == .relay(2, .relayPort))
-        #expect(relays.sent.allSatisfy { $0.route.path == .relayPort })
-        relays.upgrade(1)
+        relays.outdated = [2]
+        relays.upgrade(3, 2, 1)
+        relays.run(for: .seconds(10))
+        for node: UInt32 in [1, 3] {
+            #expect(relays.findings(node)?.outdatedRelays == [2])
+            #expect(try relays.destination(from: node, to: 2) == .relay(2, .relayPort))
+        }
+        #expect(relays.phases == [.open, .open, .open])
+        relays.outdated = []
+        relays.start(2, inheritsDaemon: true)
+        relays.run(for: .seconds(5))
+        #expect(relays.findings(3)?.outdatedRelays == [])
         #expect(relays.phases == [.committed, .committed, .committed])
     }
 

@@ -21,7 +21,7 @@ import WireFormat
         relays.engines[2] = nil
         try relays.hearOld(3, from: 2)
         relays.run(for: .seconds(seconds))
-        // Also truncated to the greetings of 3a82cd2.
+        // Also without their trailers.
         relays.replay(recording + recording.map { Relays.Datagram(route: $0.route, bytes: Array($0.bytes.prefix(17))) })
         #expect(relays.engines[3]?.standings[2] == .old)
     }

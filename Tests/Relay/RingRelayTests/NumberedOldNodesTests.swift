@@ -61,7 +61,7 @@ import WireFormat
         first.start(at: Self.now, into: &effects)
         let greeting = try #require(Self.sent(effects, to: .relay(3, .relayPort)).first)
         effects.removeAll()
-        // A greeting of 3a82cd2, which is trusted without an echo.
+        // Without its trailer, a greeting needs no echo.
         greeting.prefix(17).withUnsafeBytes {
             second.receiveFromRelay($0, from: Self.nodes[1].address, at: Self.now, into: &effects)
         }

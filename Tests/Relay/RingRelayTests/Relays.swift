@@ -22,7 +22,7 @@ struct Relays {
     var sent: [Datagram] = []
     var blocked: Set<BlockedPath> = []
     /// Nodes whose relay neither sends nor reads what follows the first 17 bytes of a greeting.
-    var earlier: Set<UInt32> = []
+    var outdated: Set<UInt32> = []
     var isOverKnet = true
     var now = Instant(nanoseconds: 1_000_000_000)
     private var incarnations: UInt64 = 0
@@ -74,9 +74,9 @@ struct Relays {
 
     private mutating func deliver(_ datagram: Datagram) {
         let route = datagram.route
-        let isEarlier = earlier.contains(route.from) || earlier.contains(route.to)
+        let isOutdated = outdated.contains(route.from) || outdated.contains(route.to)
         perform(route.to) { engine, now, effects in
-            datagram.bytes.prefix(isEarlier ? GreetingExtension.offset : .max).withUnsafeBytes {
+            datagram.bytes.prefix(isOutdated ? GreetingExtension.offset : .max).withUnsafeBytes {
                 if case .direct(let link) = route.path {
                     engine.receiveProbe($0, from: route.from, link: link, at: now, into: &effects)
                 } else {

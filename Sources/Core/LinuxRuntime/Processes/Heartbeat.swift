@@ -6,7 +6,7 @@ import WireFormat
 /// is a timestamp in a memory-mapped file, so a beat is one memory write, and a hung process is as silent as a dead
 /// one.
 public final class Heartbeat {
-    /// The fields that a process of release 3a82cd2 does not write.
+    /// What a process records when it claims the heartbeat.
     public struct Details: Sendable, Equatable {
         /// The length of silence after which the node must be down.
         public var limit: Interval
@@ -111,7 +111,7 @@ public final class Heartbeat {
         content.pointee.watchdogTimeout > 0 ? Interval(nanoseconds: content.pointee.watchdogTimeout) : nil
     }
 
-    /// Nil for a process of release 3a82cd2.
+    /// Nil until a process has claimed the heartbeat.
     public var details: Details? {
         let content = content.pointee
         guard content.process != 0, content.detailsOf == content.process else { return nil }

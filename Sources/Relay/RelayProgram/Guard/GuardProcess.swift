@@ -16,8 +16,6 @@ public struct GuardProcess: LoopParticipant {
     private static let reviewPeriod = Interval.milliseconds(500)
 
     private let heartbeat: Heartbeat
-    /// The settings of a running relay of 3a82cd2, which neither saves them nor publishes its daemon's endpoint.
-    private let earlierRelay: RelaySetup?
     /// The options that name the stand-in's files, in case the relay has saved no settings.
     private let fileOptions: [String]
     private let mayReset: Bool
@@ -63,10 +61,8 @@ public struct GuardProcess: LoopParticipant {
         let loop = try EventLoop(handlingSignals: true)
         try RuntimeDirectory.make(containing: RelayPaths.heartbeat)
         let heartbeat = try Heartbeat(path: RelayPaths.heartbeat)
-        let isEarlier = heartbeat.process != 0 && heartbeat.details == nil
         var process = GuardProcess(
             heartbeat: heartbeat,
-            earlierRelay: isEarlier ? try? RelayLaunch(old: old, new: new).setupFromFiles() : nil,
             fileOptions: ["--old", old, "--new", new],
             mayReset: mayReset,
             isStandIn: isStandIn,
@@ -102,14 +98,12 @@ public struct GuardProcess: LoopParticipant {
 
     private init(
         heartbeat: Heartbeat,
-        earlierRelay: RelaySetup?,
         fileOptions: [String],
         mayReset: Bool,
         isStandIn: Bool,
         logger: Logger
     ) {
         self.heartbeat = heartbeat
-        self.earlierRelay = earlierRelay
         self.fileOptions = fileOptions
         self.mayReset = mayReset
         self.isStandIn = isStandIn
@@ -158,9 +152,7 @@ public struct GuardProcess: LoopParticipant {
     }
 
     /// The endpoint of the corosync that depends on the relay; nil if unknown.
-    private var daemon: Endpoint? {
-        heartbeat.details?.daemon ?? earlierRelay.map { Endpoint($0.node.address, $0.settings.newPort) }
-    }
+    private var daemon: Endpoint? { heartbeat.details?.daemon }
 
     private static func runs(_ daemon: Endpoint?) -> Bool {
         daemon.map { PortWatch($0).isTaken } ?? !HostProcesses.named(["corosync"]).isEmpty
@@ -187,7 +179,7 @@ public struct GuardProcess: LoopParticipant {
 
     /// Stale rules would cut off a corosync that is started without a relay. A new relay adds its own.
     private func removeRules() {
-        guard let setup = SavedRelay.read() ?? earlierRelay else { return }
+        guard let setup = SavedRelay.read() else { return }
         var routing = RelayRouting(setup, logger: logger)
         routing.remove()
         SavedRelay.remove()

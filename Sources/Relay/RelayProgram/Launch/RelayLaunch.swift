@@ -28,8 +28,6 @@ public struct RelayLaunch {
         var inheritsDaemon = false
         /// Whether the predecessor still exists, and may hold its sockets.
         var overlaps = false
-        /// False beside a daemon that is only presumed to be bypassed.
-        var mayIntercept = true
     }
 
     public init(old: String, new: String) {
@@ -117,7 +115,7 @@ public struct RelayLaunch {
         return setup
     }
 
-    func setupFromFiles() throws -> RelaySetup {
+    private func setupFromFiles() throws -> RelaySetup {
         var inputs = try RelayInputs(old: old, new: new)
         var settings = try RelaySettings(&inputs)
         settings.localNodeName = node
@@ -160,11 +158,6 @@ public struct RelayLaunch {
             }
         }
         guard hasDaemon, !completion.isBypassed else { return succession }
-        // A relay of 3a82cd2 leaves no record of its bypass. The other relays will report it.
-        if heartbeat.timeouts == nil, heartbeat.process != 0, heartbeat.details == nil {
-            succession.mayIntercept = false
-            return succession
-        }
         // An isolated daemon has formed its own ring, and older Pacemakers on the other members exit when it rejoins.
         guard heartbeat.timeouts != nil, silence <= max(timeouts.limit, setup.saved.timeouts.forGuard.limit) else {
             throw .daemonWasCutOff

@@ -62,11 +62,11 @@ extension RelayFindings {
         if let failure = host.recordFailure {
             problems.append("the state of the upgrade would not survive a reboot of this node: \(failure)")
         }
-        if !peers.earlierRelays.isEmpty {
-            notes.append(
+        if !peers.outdatedRelays.isEmpty {
+            problems.append(
                 """
-                the relay of \(names(peers.earlierRelays)) is of release 3a82cd2, which neither verifies the direct path nor \
-                remembers the bypass, and whose keepalives can be replayed
+                the relay of \(names(peers.outdatedRelays)) is too old to take part in the bypass: \
+                install this release there, and restart its guard and its relay
                 """
             )
         }

@@ -2,7 +2,7 @@ import EngineKit
 
 /// How long a relay may be silent before each step of the guard (docs/upgrade/relay.md#when-a-relay-fails).
 public struct GuardTimeouts: Sendable, Hashable {
-    /// After this a guard of 3a82cd2 kills the cluster stack. The earlier steps are fractions of it.
+    /// The steps before the limit are fractions of this.
     public let patience: Interval
     /// After this the node must be gone.
     public let limit: Interval

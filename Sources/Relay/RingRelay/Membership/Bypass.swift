@@ -37,11 +37,7 @@ struct Bypass: Sendable {
     }
 
     private mutating func follow(_ neighbour: Neighbour, mayBypass: Bool) {
-        var theirs = neighbour.session?.completion
-        if theirs == nil, neighbour.progress == .aside, completion.phase == .open {
-            theirs = RelayCompletion(round: completion.round, phase: .committed)
-        }
-        guard let theirs, theirs > completion else { return }
+        guard let theirs = neighbour.session?.completion, theirs > completion else { return }
         if theirs.isBypassed, !completion.isBypassed, !mayBypass {
             completion.round = theirs.round
         } else {
@@ -49,9 +45,8 @@ struct Bypass: Sendable {
         }
     }
 
-    /// A relay of 3a82cd2 cannot prove anything, and does not wait for proof either.
     private func isProven(_ neighbour: Neighbour, at now: Instant) -> Bool {
-        guard let session = neighbour.session else { return true }
+        guard let session = neighbour.session else { return false }
         let since = max(allUpgradedSince ?? now, now - Self.proofLifetime)
         return session.heard(since: since) & session.confirmed & required == required
     }

@@ -1,7 +1,6 @@
 import WireFormat
 
-/// The trailer of a `RelayGreeting` (docs/internals/process-formats.md#datagrams-between-relays). Relays of 3a82cd2
-/// neither send nor read it.
+/// The trailer of a `RelayGreeting` (docs/internals/process-formats.md#datagrams-between-relays).
 struct GreetingExtension: WireStructure, Hashable {
     /// Identifies one greeting of one relay process. A greeting that echoes a recent stamp of its receiver cannot be a
     /// replay.

@@ -48,7 +48,7 @@ struct Neighbour: Sendable {
     var expectedSince = Instant.zero
     /// The progress that its relay reported.
     var progress = RelayProgress.mixed
-    /// Nil until a relay newer than 3a82cd2 has been heard there.
+    /// Nil until its relay has echoed a stamp.
     var session: Session?
     /// When its relay last greeted with other nodes or addresses.
     var mismatch: (first: Instant, last: Instant)?

@@ -141,24 +141,19 @@ struct Neighbours: Sendable {
     /// Handles a greeting from the relay of `node` on `path`. Returns true if the node was not known to be upgraded.
     mutating func receive(
         _ greeting: RelayGreeting,
-        _ tail: GreetingExtension?,
+        _ tail: GreetingExtension,
         from node: UInt32,
         on path: RelayPath,
         at now: Instant,
         into effects: inout RelayEffects
     ) -> Bool {
-        guard let index = index(of: node), greeting.node == node else { return false }
-        if let tail {
-            guard tail.path == path.number else { return false }
-            guard greeter.recognises(tail.echo, within: Self.peerTimeout, at: now) else {
-                // It may be a replay, so it changes nothing. A live relay can prove itself by answering.
-                guard !tail.isAnswer else { return false }
-                greet(index, on: .relayPort, answering: tail.stamp, at: now, into: &effects)
-                let isOldPortOpen = tail.completion.phase != .committed && bypass.completion.phase != .committed
-                if isOldPortOpen { greet(index, on: .oldPort, answering: tail.stamp, at: now, into: &effects) }
-                return false
-            }
-        } else if all[index].session != nil || path != .relayPort {
+        guard let index = index(of: node), greeting.node == node, tail.path == path.number else { return false }
+        guard greeter.recognises(tail.echo, within: Self.peerTimeout, at: now) else {
+            // It may be a replay, so it changes nothing. A live relay can prove itself by answering.
+            guard !tail.isAnswer else { return false }
+            greet(index, on: .relayPort, answering: tail.stamp, at: now, into: &effects)
+            let isOldPortOpen = tail.completion.phase != .committed && bypass.completion.phase != .committed
+            if isOldPortOpen { greet(index, on: .oldPort, answering: tail.stamp, at: now, into: &effects) }
             return false
         }
         guard greeting.fingerprint == greeter.fingerprint else {
@@ -167,26 +162,36 @@ struct Neighbours: Sendable {
             return false
         }
         let wasUpgraded = all[index].state == .upgraded
-        var hasNews = !wasUpgraded
-        if let tail {
-            guard let isNews = admit(tail, on: path, index, at: now) else { return false }
-            hasNews = hasNews || isNews
-        }
+        guard let isNews = admit(tail, on: path, index, at: now) else { return false }
         all[index].mismatch = nil
         all[index].greeted = now
         // Another path may have brought a later greeting first.
-        if tail == nil || tail?.stamp == all[index].session?.stamp { all[index].progress = greeting.progress }
+        if tail.stamp == all[index].session?.stamp { all[index].progress = greeting.progress }
         oldForm = oldForm ?? greeting.oldForm
         if !wasUpgraded { all[index].expectedSince = now }
-        let isLeaving = tail?.isLeaving ?? false
-        set(isLeaving ? .silent : .upgraded, index, into: &effects)
+        set(tail.isLeaving ? .silent : .upgraded, index, into: &effects)
         review(at: now, into: &effects)
-        // A relay of 3a82cd2 that has just restarted soon decides whether its daemon needs it.
-        let hasMissedBypass = tail == nil && bypass.progress == .aside && greeting.progress != .aside
-        if !isLeaving, hasNews || hasMissedBypass {
-            greet(index, onAllPaths: true, at: now, into: &effects)
-        }
-        return !wasUpgraded && !isLeaving
+        guard !tail.isLeaving else { return false }
+        if isNews || !wasUpgraded { greet(index, onAllPaths: true, at: now, into: &effects) }
+        return !wasUpgraded
+    }
+
+    /// Handles a greeting without a trailer, whose relay is too old to prove anything. Its node stays in the ring, but
+    /// holds up the bypass. Returns true if the node was not known to be upgraded.
+    mutating func receive(
+        outdated greeting: RelayGreeting,
+        from node: UInt32,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) -> Bool {
+        guard let index = index(of: node), greeting.node == node, greeting.fingerprint == greeter.fingerprint,
+            all[index].session == nil
+        else { return false }
+        let wasUpgraded = all[index].state == .upgraded
+        all[index].greeted = now
+        oldForm = oldForm ?? greeting.oldForm
+        set(.upgraded, index, into: &effects)
+        return !wasUpgraded
     }
 
     /// Nil if the greeting is a copy; otherwise whether its sender is waiting to learn that it has arrived.

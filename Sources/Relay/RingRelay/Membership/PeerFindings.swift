@@ -4,8 +4,8 @@ import EngineKit
 public struct PeerFindings: Sendable, Hashable {
     /// Between this node and other upgraded ones, in either direction.
     public var blocked: [BlockedPath] = []
-    /// Nodes whose relay is of release 3a82cd2.
-    public var earlierRelays: [UInt32] = []
+    /// Nodes whose relay is too old to take part in the bypass.
+    public var outdatedRelays: [UInt32] = []
     /// Nodes whose relay has another nodelist.
     public var otherConfigurations: [UInt32] = []
     /// Nodes whose relay keeps the bypass from happening, or has not followed it.
@@ -28,7 +28,10 @@ extension Neighbours {
                 findings.unrecorded.append(neighbour.node)
             }
             guard neighbour.state == .upgraded else { continue }
-            if neighbour.session == nil { findings.earlierRelays.append(neighbour.node) }
+            guard neighbour.session != nil else {
+                findings.outdatedRelays.append(neighbour.node)
+                continue
+            }
             guard neighbour.greeted - neighbour.expectedSince > Self.pathTimeout else { continue }
             if !completion.isBypassed { findings.blocked += blockedPaths(neighbour) }
             let hasWaited =
