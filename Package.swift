@@ -146,7 +146,7 @@ Part.core.module(
     ["ClusterTransport", "Configuration", "Reporting", "TotemSecurity", "WireFormat"],
     heat: .cold
 )
-Part.core.module("StatusAPI", ["CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime"])
+Part.core.module("StatusAPI", ["CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime", "Reporting"])
 Part.core.module("VirtualNetworking", ["EngineKit", "WireFormat"], heat: .hot)
 Part.core.executable("ringbridge-lab", ["Laboratory"])
 

@@ -18,10 +18,6 @@ extension StatusDocument {
             services = .notChecked("this is the standby bridge")
             return
         }
-        guard let clusterConf else {
-            services = .notChecked("the running bridge is of an earlier version; restart it")
-            return
-        }
         do {
             // The file is read again, because it changes with every service that is handed over.
             let configured = try ClusterConf(contentsOf: clusterConf).services
@@ -46,13 +42,13 @@ extension StatusDocument {
     }
 
     private mutating func check(_ cib: BridgedCIB, against configured: ClusterConfServices) {
-        guard cib.isOfCluster(with: nodes.flatMap { [$0.name, $0.ringName ?? $0.name] }) else {
+        guard cib.isOfCluster(with: nodes.flatMap { [$0.name, $0.ringName] }) else {
             services = .notChecked("\(cib.source) has none of this cluster's nodes")
             return
         }
         func members(of side: Side) -> [PacemakerExclusion] {
             nodes.filter { node in side.natives.contains { $0.id == node.id } }
-                .map { PacemakerExclusion(id: $0.id, name: $0.ringName ?? $0.name) }
+                .map { PacemakerExclusion(id: $0.id, name: $0.ringName) }
         }
         guard !totem.natives.isEmpty else {
             services = .notChecked("the bridge sees no upgraded node; use `ringbridge check` with --cib")

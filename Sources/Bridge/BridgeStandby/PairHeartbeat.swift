@@ -10,7 +10,6 @@ public struct PairHeartbeat: Codable, Equatable, Sendable {
     struct Parcel: Codable, Equatable {
         var state: [UInt8]
         var ageMilliseconds: UInt16
-        /// Releases up to 0.4.0 send none.
         var checkpoint: [UInt8]?
     }
 
@@ -26,16 +25,10 @@ public struct PairHeartbeat: Codable, Equatable, Sendable {
     package var canFence: Bool
     var briefing: Briefing?
     var parcel: Parcel?
-
-    // Release ccf11bb sends none of the rest.
-
     /// The members that the sender's corosync reports; nil unless it answers, and its interface has a carrier.
     var ring: [UInt32]?
     /// Whether the active bridge has taken its proxies out of the ring, because of a fault of its host's network.
     var isCutOff: Bool?
-
-    // Release f686aca sends none of the rest.
-
     /// Whether the active bridge misses the HELLOs or the answers of a legacy member.
     var doubtsLegacySide: Bool?
     /// The legacy members that have just answered the standby's `ReachTest`.
@@ -44,9 +37,6 @@ public struct PairHeartbeat: Codable, Equatable, Sendable {
     var doubtsRing: Bool?
     /// Whether the sender's firewall drops what its corosync sends to the receiver's node.
     package var isMuted: Bool?
-
-    // Release 7e81b0e1 sends none of the rest.
-
     /// See `StandbyMachine.needsActiveHost`.
     var needsActiveHost: Bool?
 }
@@ -59,7 +49,7 @@ package struct Briefing: Codable, Equatable, Sendable {
     /// The proxies must not repeat a ring's id.
     package var ringSequences: [UInt32: UInt64]
     package var isHealthy: Bool
-    /// See `PresentVotes.seen`. Release 7e81b0e1 sends none.
+    /// See `PresentVotes.seen`.
     package var votes: [UInt32: UInt32]?
 
     package init(nodes: [UInt32: NodeRecord], configVersion: UInt32, ringSequences: [UInt32: UInt64], isHealthy: Bool) {

@@ -3,8 +3,7 @@ import Reporting
 
 /// The JSON form of a bridge's status.
 ///
-/// Released versions call the Totem side `corosync`, so it is written under that key as well as under `totem`. Their
-/// bridges write no `totem`, so `corosync` is the key that is read.
+/// The Totem side is written under the key `corosync` as well as under `totem`, because the manual shows both.
 package enum StatusCoding {
     package static func encode(_ document: StatusDocument) throws -> String {
         try JSON.line(Answer(document: document))

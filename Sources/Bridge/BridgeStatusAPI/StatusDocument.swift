@@ -24,12 +24,11 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var votes: UInt32
         public var legacyAddress: String
         public var totemAddress: String
-        /// Earlier versions do not report it.
-        public var standing: NodeState?
-        /// Its name in corosync.conf and Pacemaker. Earlier versions do not report it.
-        package var ringName: String?
+        public var standing: NodeState
+        /// Its name in corosync.conf and Pacemaker.
+        package var ringName: String
         /// True if `standing` is `down`, but the node has neither left nor been fenced, and so may be running.
-        /// Otherwise absent, as in earlier versions.
+        /// Otherwise absent.
         package var isUnreachable: Bool?
 
         /// What to call the node while it is on neither side.
@@ -47,8 +46,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             votes: UInt32,
             legacyAddress: String,
             totemAddress: String,
-            standing: NodeState? = nil,
-            ringName: String? = nil
+            standing: NodeState,
+            ringName: String
         ) {
             self.id = id
             self.name = name
@@ -164,8 +163,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var refusedPackets: UInt64
         /// Proxies of this side that were lost without being withdrawn.
         public var proxiesLost: UInt64
-        /// Interruptions, one for each sender. Earlier versions do not report them.
-        public var gaps: UInt64?
+        /// Interruptions, one for each sender.
+        public var gaps: UInt64
 
         package init(
             carried: UInt64,
@@ -175,7 +174,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
             refused: [String: UInt64],
             refusedPackets: UInt64,
             proxiesLost: UInt64,
-            gaps: UInt64? = nil
+            gaps: UInt64
         ) {
             self.carried = carried
             self.acknowledgedEarly = acknowledgedEarly
@@ -210,7 +209,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var queues: [Queue]
         public var listeners: [Listener]
         public var counters: Counters
-        /// Absent before the first refusal, and from a bridge of an earlier version.
+        /// Absent before the first refusal.
         public var lastRefusal: LastRefusal?
         /// The ids of the members that each master a stalled transition; absent if there are none.
         public var rivalMasters: [UInt32]?
@@ -244,12 +243,10 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var sent: UInt64
         public var sendFailures: UInt64
         public var truncated: UInt64
-        /// Passed between Totem proxies in memory, and not included in the other counters. Earlier versions do not
-        /// report it.
-        public var handedOver: UInt64?
+        /// Passed between Totem proxies in memory, and not included in the other counters.
+        public var handedOver: UInt64
 
-        package init(received: UInt64, sent: UInt64, sendFailures: UInt64, truncated: UInt64, handedOver: UInt64? = nil)
-        {
+        package init(received: UInt64, sent: UInt64, sendFailures: UInt64, truncated: UInt64, handedOver: UInt64) {
             self.received = received
             self.sent = sent
             self.sendFailures = sendFailures
@@ -264,9 +261,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     public var started: Double
     /// The time of the snapshot, in seconds since 1970.
     public var time: Double
-    /// The same time on the host's monotonic clock, in seconds, which clock steps do not affect. Earlier versions do
-    /// not report it.
-    public var clock: Double?
+    /// The same time on the host's monotonic clock, in seconds, which clock steps do not affect.
+    public var clock: Double
     public var isStopping: Bool
     /// Both sides list the same members.
     public var isConverged: Bool
@@ -276,25 +272,25 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     public var legacy: Side
     public var totem: Side
     public var sockets: Sockets
-    /// The native members of both sides as one cluster. Earlier versions do not report it.
+    /// The native members of both sides as one cluster.
     public var clm: ClusterView?
-    /// The flight recorder's latest file; nil if there is none yet. Earlier versions do not report it.
+    /// The flight recorder's latest file; nil if there is none yet.
     public var recording: String?
     /// Empty if nothing needs attention.
     public var problems: [String]
     /// The advice for the operator.
     public var nextStep: String
-    /// Recent events, oldest first. Earlier versions do not report them.
+    /// Recent events, oldest first.
     public var events: [StatusEvent]?
-    /// The token rotation times seen by the proxies. Earlier versions do not report them.
+    /// The token rotation times seen by the proxies.
     public var tokenRotation: StatusHistogram?
-    /// The ring's token timeout, in milliseconds. Earlier versions do not report it.
+    /// The ring's token timeout, in milliseconds.
     public var tokenTimeout: Int64?
     /// Whether the last legacy node has left cleanly while all others were on the ring, which ends the bridge's part in
-    /// the upgrade. Earlier versions do not report it.
-    public var isFinished: Bool?
-    /// The absolute path of the legacy side's cluster.conf. Earlier versions report neither this nor what follows.
-    package var clusterConf: String?
+    /// the upgrade.
+    public var isFinished = false
+    /// The absolute path of the legacy side's cluster.conf.
+    package var clusterConf = ""
     package var fencing: FencingStatus?
     package var services: ServiceStatus?
     /// Nil if the next step needs no change to the CIB.
@@ -303,11 +299,11 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     package var hostNode: UInt32?
     /// Nil if bridge.yaml has no standby.
     package var standby: StandbyStatus?
-    /// The `config_version` with which the proxies join cman. Release ccf11bb reports neither this nor what follows.
+    /// The `config_version` with which the proxies join cman.
     package var configVersion: UInt32?
     /// Whether `ringbridge upgrade` has started the bridge, and decides on the next step.
     package var isDriven: Bool?
-    /// Nil while all nodes have their configured votes, and from release 7e81b0e1.
+    /// Nil while all nodes have their configured votes.
     package var shiftedVotes: ShiftedVotes?
 
     /// A standby has no proxies, so its document says nothing about the nodes and the sides.
@@ -325,7 +321,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         processID: Int32,
         started: Double,
         time: Double,
-        clock: Double? = nil,
+        clock: Double,
         isStopping: Bool,
         isConverged: Bool,
         doubleIdentities: [UInt32],
@@ -368,19 +364,16 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         case clusterConf, fencing, services, pacemakerStep, hostNode, standby, configVersion, isDriven, shiftedVotes
     }
 
-    /// The age of this snapshot in seconds, at `now` (nanoseconds since 1970) and `clock` (monotonic). The endpoint's
-    /// thread keeps answering when the event loop hangs.
-    public func age(at now: Int64, clock: Instant) -> Double {
-        self.clock.map { Double(clock.nanoseconds) / 1e9 - $0 } ?? Double(now) / 1e9 - time
-    }
+    /// The age of this snapshot in seconds. The endpoint's thread keeps answering when the event loop hangs.
+    public func age(at now: Instant) -> Double { Double(now.nanoseconds) / 1e9 - clock }
 
     /// The age in seconds beyond which the bridge counts as hung. It publishes a snapshot twice a second, and members
     /// declare a silent proxy dead after 4 s.
     public static let ageLimit = 2.0
 
     /// Adds a problem if the snapshot is stale.
-    package mutating func noteAge(at now: Int64, clock: Instant) {
-        let age = age(at: now, clock: clock)
+    package mutating func noteAge(at now: Instant) {
+        let age = age(at: now)
         guard age > Self.ageLimit else { return }
         let problem =
             """

@@ -42,7 +42,7 @@ package enum StatusText {
 
     private static func verdict(_ status: StatusDocument) -> String {
         if status.isStopping { return "stopping" }
-        if status.isFinished == true { return "finished on the legacy side" }
+        if status.isFinished { return "finished on the legacy side" }
         guard status.problems.isEmpty else { return "needs attention" }
         if status.isOfStandby { return "standing by" }
         return status.services?.isChecked == false ? "healthy membership, services not checked" : "healthy"
@@ -114,7 +114,7 @@ package enum StatusText {
             let reasons = counters.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
             lines.append("  refused: \(reasons.joined(separator: ", "))")
         }
-        if let gaps = counters.gaps, gaps > 0 { lines.append("  gaps in the messages of its nodes: \(gaps)") }
+        if counters.gaps > 0 { lines.append("  gaps in the messages of its nodes: \(counters.gaps)") }
         for program in side.interruptedPorts ?? [] {
             lines += program.ports.map {
                 "  port \($0) of node \(program.node) has had a gap: restart its program if the other side ignores it"

@@ -15,7 +15,7 @@ package enum ClusterText {
                 "added latency: \(latency.meanMicroseconds) us on average, \(latency.longestMicroseconds) us at most"
             )
         }
-        lines += (status.notes ?? []).map { "note: \($0)" } + (status.recordings ?? []).map { "recording: \($0)" }
+        lines += status.notes.map { "note: \($0)" } + (status.recordings ?? []).map { "recording: \($0)" }
         let title = "cluster \(status.cluster), relay of \(name(of: status.node, in: status.nodes)): "
         return text(
             [title + (status.problems.isEmpty ? progress(status) : "needs attention")]
@@ -98,7 +98,7 @@ package enum ClusterText {
         case .complete: "every node is upgraded"
         case .aside where status.completion == .reopened:
             "every node is upgraded, and the upgrade is reopened for a rollback"
-        case .aside where !(status.unrecorded ?? []).isEmpty: "every node is upgraded, and the relays are bypassed"
+        case .aside where !status.unrecorded.isEmpty: "every node is upgraded, and the relays are bypassed"
         case .aside: "every node is upgraded, and the relays are not needed any more"
         }
     }

@@ -21,8 +21,8 @@ extension RelayStatus {
             progress: progress
         )
         state.completion = completion
-        state.unrecorded = unrecorded ?? []
-        state.problems = relayProblems ?? []
+        state.unrecorded = unrecorded
+        state.problems = relayProblems
         state.hasDaemon = hasDaemon
         state.hasGuard = hasGuard
         return state

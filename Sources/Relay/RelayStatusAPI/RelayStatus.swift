@@ -87,26 +87,25 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     public var problems: [String]
     /// The advice for the operator.
     public var nextStep: String
-    /// Recent events, oldest first. Earlier versions do not report them.
+    /// Recent events, oldest first.
     public var events: [StatusEvent]?
-    /// The token rotation times seen by the daemon. Earlier versions do not report them.
+    /// The token rotation times seen by the daemon.
     public var tokenRotation: StatusHistogram?
-    /// The flight recorder's latest files, one per wire. Earlier versions do not report them.
+    /// The flight recorder's latest files, one per wire.
     public var recordings: [String]?
-    /// This key and the next six are missing from a relay of 3a82cd2.
     public var completion: RelayState.Completion?
     /// The nodes whose relay is known not to have `completion` on disk.
-    public var unrecorded: [String]?
+    public var unrecorded: [String] = []
     /// Whether a token has come from another node within the token timeout; nil without a daemon, and after the bypass.
     public var hasToken: Bool?
     /// Whether packets of the ring have come from another node in the last seconds.
-    public var hearsOthers: Bool?
+    public var hearsOthers = false
     /// Remarks that are not problems.
-    public var notes: [String]?
+    public var notes: [String] = []
     /// `time` on the host's monotonic clock, which clock steps do not affect.
-    public var clock: Double?
+    public var clock = 0.0
     /// Those of `problems` that only the relay can notice.
-    public var relayProblems: [String]?
+    public var relayProblems: [String] = []
     /// The guard's action on this node, while it is still relevant. The client adds this key and the next three.
     public var guardAction: GuardAction?
     /// The state that the daemons report.
@@ -145,8 +144,6 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     /// The age in seconds beyond which the relay counts as hung. It publishes a status every second.
     public static let ageLimit = 5.0
 
-    /// The age in seconds, at `now` (nanoseconds since 1970) and `clock` (monotonic).
-    public func age(at now: Int64, clock: Instant) -> Double {
-        self.clock.map { Double(clock.nanoseconds) / 1e9 - $0 } ?? Double(now) / 1e9 - time
-    }
+    /// The age in seconds.
+    public func age(at now: Instant) -> Double { Double(now.nanoseconds) / 1e9 - clock }
 }

@@ -89,8 +89,8 @@ public enum ProgramStatus: Sendable {
         let clock = MonotonicClock.now()
         let (age, limit) =
             switch self {
-            case .bridge(let status): (status.age(at: now, clock: clock), StatusDocument.ageLimit)
-            case .relay(let status): (status.age(at: now, clock: clock), RelayStatus.ageLimit)
+            case .bridge(let status): (status.age(at: clock), StatusDocument.ageLimit)
+            case .relay(let status): (status.age(at: clock), RelayStatus.ageLimit)
             case .gateway(let status): (status.age(at: clock), GatewayStatus.ageLimit)
             case .node(let status): (Double(now) / 1e9 - status.time, RelayStatus.ageLimit)
             }

@@ -38,21 +38,24 @@ public struct StatusClient: Sendable {
     /// The status combined with the result of `observe`, which is not called for a bridge.
     package func ask(observe: () -> ClusterObservation) throws -> ProgramStatus {
         var cause = "it sent no status"
+        var outdated: OutdatedProgram?
         do throws(SystemCallError) {
             let answer = try StatusEndpoint.ask(path, timeout: needsNoRelay ? .seconds(1) : .milliseconds(1500))
             if var status = RelayStatus(answer: answer) {
-                let age = status.age(at: WallClock.now(), clock: MonotonicClock.now())
+                let age = status.age(at: MonotonicClock.now())
                 status.assess(observe(), age: age, guardAction: .recorded(beside: path))
                 return .relay(status)
             }
             if let status = GatewayStatus(answer: answer, at: MonotonicClock.now()) { return .gateway(status) }
             if var document = try? StatusCoding.decode(answer) {
-                document.noteAge(at: WallClock.now(), clock: MonotonicClock.now())
+                document.noteAge(at: MonotonicClock.now())
                 return .bridge(document)
             }
+            outdated = OutdatedProgram(answer: answer)
         } catch {
             cause = error.reason
         }
+        if let outdated { throw Failure(description: outdated.description) }
         guard needsNoRelay else {
             let advice = "check that `ringbridge bridge` or `ringbridge relay` runs, and that you may read its socket"
             throw NoAnswer(at: path, cause: "no answer at \(path)")

@@ -32,7 +32,8 @@ import Testing
                     withoutListener: 0,
                     refused: [:],
                     refusedPackets: 0,
-                    proxiesLost: 0
+                    proxiesLost: 0,
+                    gaps: 0
                 )
             )
         }
@@ -41,6 +42,7 @@ import Testing
             processID: 1,
             started: 0,
             time: 0,
+            clock: 0,
             isStopping: false,
             isConverged: true,
             doubleIdentities: [],
@@ -50,7 +52,9 @@ import Testing
                     name: "node\($0)",
                     votes: 1,
                     legacyAddress: "10.0.0.\($0)",
-                    totemAddress: "10.0.1.\($0)"
+                    totemAddress: "10.0.1.\($0)",
+                    standing: legacy.contains($0) ? .legacy : totem.contains($0) ? .totem : .down,
+                    ringName: "node\($0)"
                 )
             },
             legacy: side("legacy", natives: legacy, proxies: totem),
@@ -98,19 +102,11 @@ import Testing
 
     @Test func aBridgeThatStandsStillIsNotHealthy() {
         var status = Self.document(legacy: [1, 2, 3], totem: [])
-        status.time = 1000
-        status.noteAge(at: 1_001_000_000_000, clock: .zero)
-        #expect(status.problems.isEmpty)
-        status.noteAge(at: 1_060_000_000_000, clock: .zero)
-        #expect(status.problems.first?.contains("has done nothing for 60 s") == true)
-    }
-
-    @Test func aClockThatIsSetMakesNoBridgeStandStill() {
-        var status = Self.document(legacy: [1, 2, 3], totem: [])
+        // Only the monotonic clock counts, because the other may have been set.
         (status.time, status.clock) = (1000, 50)
-        status.noteAge(at: 22_600_000_000_000, clock: .zero + .seconds(51))
+        status.noteAge(at: .zero + .seconds(51))
         #expect(status.problems.isEmpty)
-        status.noteAge(at: 1_000_000_000_000, clock: .zero + .seconds(70))
+        status.noteAge(at: .zero + .seconds(70))
         #expect(status.problems.first?.contains("has done nothing for 20 s") == true)
     }
 

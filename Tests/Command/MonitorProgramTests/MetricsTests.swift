@@ -100,18 +100,6 @@ import UpgradeModel
         #expect(!text.contains("\nfalse_metric"))
     }
 
-    /// An earlier version reports fewer values.
-    @Test func earlierBridges() {
-        var status = SampleStatus.bridge()
-        (status.events, status.tokenRotation, status.clock) = (nil, nil, nil)
-        for index in status.nodes.indices { status.nodes[index].standing = nil }
-        let text = Self.text(.bridge(status))
-        #expect(
-            text.contains("\nringbridge_nodes{node=\"node3\",id=\"3\",status=\"totem\"} 1\n")
-                && !text.contains("rotation")
-        )
-    }
-
     /// A value is counted in the first bucket whose limit it does not exceed.
     @Test func stepsOfAHistogram() {
         for (index, limit) in DurationHistogram.limits.enumerated() {

@@ -69,7 +69,8 @@ enum SampleStatus {
                     votes: 1,
                     legacyAddress: "10.0.0.\($0)",
                     totemAddress: "10.0.1.\($0)",
-                    standing: moved.contains($0) ? .totem : .legacy
+                    standing: moved.contains($0) ? .totem : .legacy,
+                    ringName: names[Int($0) - 1]
                 )
             },
             legacy: side("legacy") { !moved.contains($0) },

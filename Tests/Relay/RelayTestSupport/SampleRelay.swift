@@ -5,7 +5,7 @@ import UpgradeModel
 extension RelayStatus {
     /// The relay of node 1, in a cluster whose nodes are `o`ld, `u`pgraded or not heard (`-`).
     package static func sample(_ kinds: String, progress: RelayState.Progress = .mixed) -> RelayStatus {
-        RelayStatus(
+        var status = RelayStatus(
             cluster: "shop",
             node: 1,
             processID: 4712,
@@ -26,6 +26,8 @@ extension RelayStatus {
             },
             packets: Packets(upgraded: 1, downgraded: 2, passedOn: 3, refused: ["of an unknown address": 4], unsent: 0)
         )
+        status.clock = StatusTime.freshClock
+        return status
     }
 }
 

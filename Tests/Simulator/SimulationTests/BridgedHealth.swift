@@ -11,7 +11,15 @@ extension BridgedScenario {
     var checkingHealth: BridgedScenario {
         var scenario = self
         let nodes = (1...UInt32(legacy + totem)).map {
-            StatusDocument.Node(id: $0, name: "node\($0)", votes: 1, legacyAddress: "", totemAddress: "")
+            StatusDocument.Node(
+                id: $0,
+                name: "node\($0)",
+                votes: 1,
+                legacyAddress: "",
+                totemAddress: "",
+                standing: .down,
+                ringName: "node\($0)"
+            )
         }
         scenario.healthVerdict = { seen in
             let status = seen.status
@@ -20,13 +28,14 @@ extension BridgedScenario {
                 processID: 1,
                 started: 0,
                 time: 0,
+                clock: 0,
                 isStopping: status.isStopping,
                 isConverged: status.isConverged,
                 doubleIdentities: status.doubleIdentities,
                 nodes: nodes,
                 legacy: StatusDocument.Side(.legacy, status, [:], 0),
                 totem: StatusDocument.Side(.totem, status, [:], 0),
-                sockets: StatusDocument.Sockets(received: 0, sent: 0, sendFailures: 0, truncated: 0),
+                sockets: StatusDocument.Sockets(received: 0, sent: 0, sendFailures: 0, truncated: 0, handedOver: 0),
                 problems: [],
                 nextStep: ""
             )

@@ -30,6 +30,22 @@ import UpgradeModel
         #expect(status.text().contains("corosync: quorate, 2 of 3 votes, 2 needed"))
     }
 
+    /// It must not pass for a dead one, whose remedy would take the node out of the ring.
+    @Test(arguments: ["relay", "bridge"], [false, true])
+    func aProgramThatIsTooOldIsNamed(_ program: String, _ needsNoRelay: Bool) throws {
+        let folder = try TemporaryFolder()
+        let path = folder.path + "/program.sock"
+        let endpoint = try StatusEndpoint(path: path, of: program)
+        defer { withExtendedLifetime((folder, endpoint)) {} }
+        let relay = try JSON.line(RelayStatus.sample("uoo")).replacing("hearsOthers", with: "other")
+        let answer = program == "relay" ? relay : #"{"cluster": "alpha", "processID": 4712}"#
+        endpoint.publish { Array(answer.utf8) }
+        let failure = #expect(throws: StatusClient.Failure.self) {
+            try StatusClient(path, needsNoRelay: needsNoRelay).ask { .sample() }
+        }
+        #expect(failure?.description.hasPrefix("the running \(program) (process 4712) is too old") == true)
+    }
+
     @Test func noMembershipIsClaimedWithoutCorosyncsAnswer() throws {
         let status = try ask(.sample("uoo"), ClusterObservation(corosync: .unknown("it hangs")))
         #expect(

@@ -13,6 +13,7 @@ COUNTERS = ("carried", "acknowledgedEarly", "withoutRecipient", "withoutListener
 
 def status(cluster: Cluster, node: Node, unit: str) -> bytes:
     common = {"cluster": "shop", "processID": 1, "started": 1, "time": time.time(), "problems": [], "nextStep": ""}
+    common["clock"] = time.monotonic()
     return json.dumps(common | (_bridge(cluster) if unit == BRIDGE else _relay(cluster, node))).encode()
 
 
@@ -26,18 +27,20 @@ def _bridge(cluster: Cluster) -> dict[str, object]:
             "proxies": [proxy | {"id": node.number, "name": node.name} for node in others],
             "queues": [],
             "listeners": [],
-            "counters": {"refused": {}, **dict.fromkeys(COUNTERS, 0)},
+            "counters": {"refused": {}, "gaps": 0, **dict.fromkeys(COUNTERS, 0)},
         }
 
     return {
         "isStopping": False,
         "isConverged": True,
+        "isFinished": False,
+        "clusterConf": "/etc/cluster/cluster.conf",
         "doubleIdentities": [],
         "nodes": [],
         "configVersion": cluster.state.proxy_version or cluster.state.version,
         "legacy": side("cman", cluster.running("corosync")),
         "corosync": side("totem", cluster.running("cman")),
-        "sockets": dict.fromkeys(("received", "sent", "sendFailures", "truncated"), 0),
+        "sockets": dict.fromkeys(("received", "sent", "sendFailures", "truncated", "handedOver"), 0),
     }
 
 
@@ -54,6 +57,10 @@ def _relay(cluster: Cluster, own: Node) -> dict[str, object]:
         "progress": "aside" if is_complete else "mixed",
         "hasDaemon": True,
         "hasGuard": True,
+        "hearsOthers": True,
+        "unrecorded": [],
+        "notes": [],
+        "relayProblems": [],
         "nodes": nodes,
         "packets": {"refused": {}, **dict.fromkeys(("upgraded", "downgraded", "passedOn", "unsent"), 0)},
     }

@@ -65,7 +65,6 @@ extension BridgeProcess {
             logAddresses(of: node, on: side, are: "released")
         case .storeRingSequence(let proxy, let sequence): state.store(sequence, .ringSequence, of: proxy)
         case .storeReliableSequence(let sender, let sequence):
-            // Earlier releases read only the low 16 bits.
             let digest = UInt64(machine.engine.digest(of: sequence, from: sender))
             state.store(digest << UInt32.bitWidth | UInt64(sequence), .reliableSequence, of: sender)
         case .storeJoin(let join): state.store(join)

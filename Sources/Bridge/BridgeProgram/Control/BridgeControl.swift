@@ -102,10 +102,12 @@ package struct BridgeControl {
     }
 
     private func ask() throws -> StatusDocument {
-        guard let status = try? StatusCoding.decode(StatusEndpoint.ask(adminSocket)) else {
-            throw Failure("no bridge answers at \(adminSocket): start it, and run this as its user")
-        }
-        return status
+        let answer = (try? StatusEndpoint.ask(adminSocket)) ?? []
+        if let status = try? StatusCoding.decode(answer) { return status }
+        throw Failure(
+            OutdatedProgram(answer: answer)?.description
+                ?? "no bridge answers at \(adminSocket): start it, and run this as its user"
+        )
     }
 
     private static func failedNode(_ name: String, in status: StatusDocument) throws -> FencingStatus.Node {

@@ -212,7 +212,7 @@ extension StandbyRules {
             "\($0.id) \($0.name) \($0.legacyAddress) \($0.totemAddress) \($0.legacyVotes)"
         }
         let ports = settings.ports.map { "\($0.number) \($0.group) \($0.mapping)" }
-        // Otherwise a takeover could drop knet's second link. Without it, the hash is that of earlier releases.
+        // Otherwise a takeover could drop knet's second link.
         let links =
             settings.corosyncConf.knet == nil ? [] : settings.nodes.compactMap { settings.secondAddresses[$0.id] }
         // FNV-1a, which detects mistakes. The heartbeat is authenticated anyway.

@@ -27,5 +27,5 @@ extension PacemakerStep {
 }
 
 extension StatusDocument.Node {
-    fileprivate var exclusion: PacemakerExclusion { PacemakerExclusion(id: id, name: ringName ?? name) }
+    fileprivate var exclusion: PacemakerExclusion { PacemakerExclusion(id: id, name: ringName) }
 }

@@ -25,7 +25,7 @@ private struct Entry: WireStructure {
     var value: UInt64 = 0
     var ports: [UInt8] = []
 
-    /// That of a sequence number takes the place of the ports, which earlier releases ignore there.
+    /// That of a sequence number takes the place of the ports.
     var digest: UInt32? {
         get { ports.count == MemoryLayout<UInt32>.size ? ports.reduce(0) { $0 << 8 | UInt32($1) } : nil }
         set { ports = newValue.map { withUnsafeBytes(of: $0.bigEndian, Array.init) } ?? [] }

@@ -13,7 +13,7 @@ extension ProgramMetrics {
         guard !status.isOfStandby else { return }
         let sides = [status.legacy, status.totem]
         add(
-            status.nodes.map { ($0.name, $0.id, status.state(of: $0).rawValue) },
+            status.nodes.map { ($0.name, $0.id, $0.standing.rawValue) },
             of: StatusDocument.NodeState.allCases.map(\.rawValue),
             to: &metrics
         )
@@ -66,9 +66,7 @@ extension ProgramMetrics {
             "ringbridge_bridge_gaps_total",
             .counter,
             "Interruptions in the messages of a side's nodes, one for each sender.",
-            sides.compactMap { side -> (MetricsText.Labels, UInt64)? in
-                side.counters.gaps.map { (["side": side.name], $0) }
-            }
+            perSide { $0.counters.gaps }
         )
         metrics.add(
             "ringbridge_bridge_packets_refused_total",
@@ -143,14 +141,5 @@ extension ProgramMetrics {
                 (["side": side.name], Double(side.queues.map(\.oldestMilliseconds).max() ?? 0) / 1000)
             }
         )
-    }
-}
-
-extension StatusDocument {
-    /// The state of `node`. It is derived from the members for earlier versions, which do not report it.
-    func state(of node: Node) -> NodeState {
-        if let standing = node.standing { return standing }
-        let sides = [legacy, totem].filter { side in side.natives.contains { $0.id == node.id } }
-        return sides.count > 1 ? .both : sides.first.flatMap { NodeState(rawValue: $0.name) } ?? .down
     }
 }

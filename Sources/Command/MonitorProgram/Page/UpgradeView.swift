@@ -64,7 +64,7 @@ struct UpgradeView {
             return Side(name: side.name, votes: (text, quorum.isQuorate))
         }
         nodes = status.nodes.map { node in
-            let standing = status.state(of: node)
+            let standing = node.standing
             let places = sides.map { side -> Place in
                 if side.natives.contains(where: { $0.id == node.id }) { return .home("member") }
                 if let proxy = side.proxies.first(where: { $0.id == node.id }) {

@@ -39,7 +39,7 @@ public enum Reopening {
     /// The nodes whose relay has not confirmed the reopening. An old node would force them out of the ring.
     static func unconfirmed(in status: RelayStatus) -> [String] {
         guard let completion = status.completion, completion != .committed else { return status.nodes.map(\.name) }
-        return status.nodes.filter { $0.standing == .silent || status.unrecorded?.contains($0.name) == true }.map(
+        return status.nodes.filter { $0.standing == .silent || status.unrecorded.contains($0.name) }.map(
             \.name
         )
     }

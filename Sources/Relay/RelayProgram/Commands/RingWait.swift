@@ -34,19 +34,18 @@ public enum RingWait {
         corosync: () -> Observed<CorosyncState>
     ) -> Outcome? {
         if status == nil, needsRelay { return waited >= timeout ? .alone(reason: "its relay does not answer") : nil }
-        // A relay of 3a82cd2 does not report whether it hears other nodes.
-        guard let status, status.progress != .aside, let hearsOthers = status.hearsOthers else { return .go }
+        guard let status, status.progress != .aside else { return .go }
         let answer = corosync()
         if let ring = answer.value {
             if ring.members.count > 1 {
                 guard ring.lacksVotes else { return .go }
                 return waited >= timeout ? .alone(reason: "corosync has not received the other members' votes") : nil
             }
-            if !hearsOthers, waited >= min(silence, timeout) { return .first }
+            if !status.hearsOthers, waited >= min(silence, timeout) { return .first }
         }
         guard waited >= timeout else { return nil }
         let reason = answer.state == .absent ? "corosync does not run" : answer.reason
-        return .alone(reason: reason ?? status.relayProblems?.first ?? "corosync has no other member")
+        return .alone(reason: reason ?? status.relayProblems.first ?? "corosync has no other member")
     }
 
     /// Polls corosync, and the relay at `socket`, for up to `timeout` seconds.
