@@ -102,14 +102,16 @@ Part.protocols.tests("WireFormat", ["WireFormat"])
 // MARK: Core
 
 Part.core.systemLibrary("CArchive", pkgConfig: "libarchive")
+Part.core.systemLibrary("CBzip2")
 Part.core.systemLibrary("CExpat", pkgConfig: "expat")
 Part.core.systemLibrary("CLZ4", pkgConfig: "liblz4")
+Part.core.systemLibrary("CLZMA", pkgConfig: "liblzma")
 Part.core.systemLibrary("CLibYAML", pkgConfig: "yaml-0.1")
 Part.core.cModule("CLinuxNet")
 Part.core.systemLibrary("CPcap", pkgConfig: "libpcap")
 Part.core.systemLibrary("CZlib", pkgConfig: "zlib")
 Part.core.systemLibrary("CZstd", pkgConfig: "libzstd")
-Part.core.module("Captures", ["CLZ4", "CPcap", "CZlib", "CZstd", "WireFormat"], heat: .hot)
+Part.core.module("Captures", ["CBzip2", "CLZ4", "CLZMA", "CPcap", "CZlib", "CZstd", "WireFormat"], heat: .hot)
 Part.core.module("Reporting", ["CCrypto"], embedsFiles: true)
 Part.core.module("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", logging], heat: .hot)
 Part.core.module("Unpacking", ["CArchive"])
@@ -158,7 +160,7 @@ Part.core.testSupport(
     ]
 )
 Part.core.testSupport("LaboratorySupport", ["Laboratory", "TestSupport"])
-Part.core.tests("Captures", ["CLZ4", "CPcap", "CZstd", "Captures", "TestSupport", "WireFormat"])
+Part.core.tests("Captures", ["CBzip2", "CLZ4", "CLZMA", "CPcap", "CZstd", "Captures", "TestSupport", "WireFormat"])
 Part.core.tests(
     "ClusterTransport",
     [
@@ -355,7 +357,6 @@ Part.simulator.tests(
 
 // MARK: Decoder
 
-Part.decoder.systemLibrary("CBzip2")
 Part.decoder.cModule("CCompat")
 Part.decoder.module(
     "Dissection",

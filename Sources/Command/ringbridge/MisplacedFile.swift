@@ -6,7 +6,9 @@ import Reporting
 /// Recognises a file that is meant for another command.
 enum MisplacedFile {
     private static let headSize = 4096
-    private static let archiveSuffixes = [".tar", ".tgz", ".txz", ".tar.gz", ".tar.bz2", ".tar.xz", ".tar.zst", ".zip"]
+    private static let archiveSuffixes = [
+        ".tar", ".tgz", ".txz", ".tar.gz", ".tar.bz2", ".tar.xz", ".tar.zst", ".tar.lz4", ".zip",
+    ]
 
     static func refuse(at path: String) throws(ConfigurationError) {
         try refuseReport(at: path)

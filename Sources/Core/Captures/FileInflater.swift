@@ -12,7 +12,8 @@ protocol FileInflater: AnyObject {
     ) throws(CaptureError) -> Int
 }
 
-/// Detects the compression format of a file from its first bytes.
+/// Detects the compression format of a file from its first bytes. libarchive, which unpacks logs, would not verify gzip's
+/// checksum, and would hold back the packets of a pipe until it has a full block.
 enum Compression {
     static let magicSize = 4
 
@@ -26,6 +27,10 @@ enum Compression {
         case ZSTD_MAGICNUMBER, 0x184D_2A50...0x184D_2A5F:
             FrameInflater(name: name, beginning: beginning, try ZstdFrames(name))
         case 0x184D_2204: FrameInflater(name: name, beginning: beginning, try LZ4Frames(name))
+        case 0x587A_37FD: FrameInflater(name: name, beginning: beginning, XZFrames(name))
+        // The fourth byte is the block size, from 1 to 9.
+        case let magic where magic & 0xFF_FFFF == 0x68_5A42:
+            FrameInflater(name: name, beginning: beginning, Bzip2Frames(name))
         default: nil
         }
     }

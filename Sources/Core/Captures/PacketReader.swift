@@ -33,21 +33,8 @@ public final class PacketReader: PacketSource {
         } else if CaptureNumber(magic, .little).value == PcapngBlockType.sectionHeader {
             format = .pcapng(try PcapngFormat(stream))
         } else {
-            throw CaptureError(path: stream.name, reason: Self.reason(for: magic, path))
+            throw CaptureError(path: stream.name, reason: "it is neither pcap nor pcapng")
         }
-    }
-
-    /// Explains why a file that begins with `magic` is unsupported, and names the program that can decompress it, if
-    /// any.
-    private static func reason(for magic: UnsafeRawBufferPointer, _ path: String) -> String {
-        let program: (name: String, command: String)? =
-            switch (magic[0], magic[1], magic[2], magic[3]) {
-            case (0xFD, 0x37, 0x7A, 0x58): ("xz", "xz")
-            case (0x42, 0x5A, 0x68, _): ("bzip2", "bzip2")
-            default: nil
-            }
-        guard let program else { return "it is neither pcap nor pcapng" }
-        return "it is compressed with \(program.name): \(program.command) -dc \(path) | ringbridge decode -"
     }
 
     public var interfaces: [CaptureInterface] { format.interfaces }

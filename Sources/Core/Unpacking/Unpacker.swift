@@ -8,10 +8,10 @@ package final class Unpacker {
 
         /// The layer of a file that begins with `head`, which is `headSize` bytes unless the file is shorter.
         package init?(head: [UInt8]) {
-            // gzip, xz, bzip2 and zstd; parallel zstd begins with a skippable frame.
+            // gzip, xz, bzip2, zstd and lz4; parallel zstd begins with a skippable frame.
             let magics: [[UInt8]] = [
                 [0x1F, 0x8B], [0xFD, 0x37, 0x7A, 0x58, 0x5A], [0x42, 0x5A, 0x68], [0x28, 0xB5, 0x2F, 0xFD],
-                [0x50, 0x2A, 0x4D, 0x18],
+                [0x50, 0x2A, 0x4D, 0x18], [0x04, 0x22, 0x4D, 0x18],
             ]
             let tar = head.dropFirst(257)
             if tar.starts(with: "ustar\0".utf8) || tar.starts(with: "ustar  \0".utf8) {
@@ -52,6 +52,7 @@ package final class Unpacker {
             archive_read_support_filter_xz(archive)
             archive_read_support_filter_bzip2(archive)
             archive_read_support_filter_zstd(archive)
+            archive_read_support_filter_lz4(archive)
             archive_read_support_format_raw(archive)
             archive_read_support_format_empty(archive)
         case .tar:

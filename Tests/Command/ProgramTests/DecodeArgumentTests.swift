@@ -75,7 +75,6 @@ import Testing
     /// What cannot be done is called by its name, with the way to go.
     @Test(arguments: [
         (["-Q", "x"], "there is no option -Q"), (["-i", "lo", "udp port 5405"], "pass a capture filter with -f"),
-        (["token.pcap.xz"], "xz -dc token.pcap.xz | ringbridge decode -"),
         (["-q", "-z", "conv,udp", "token.pcap"], "`-z conversations`"),
         (["-Y", "corosync_totemsrp", "token.pcap"], "here it is totem"),
         (["-i", "a", "-i", "a"], "-i a is given twice"),

@@ -1,14 +1,16 @@
+import CBzip2
 import CLZ4
+import CLZMA
 import CZstd
 import Captures
 import TestSupport
 import Testing
 import WireFormat
 
-/// Captures that were compressed with Zstandard or LZ4.
+/// Captures that were compressed with anything but gzip.
 @Suite struct CompressedFileTests {
     enum Compressor: CaseIterable {
-        case zstd, lz4
+        case zstd, lz4, xz, bzip2
 
         /// One frame.
         func frame(_ bytes: [UInt8]) -> [UInt8] {
@@ -21,6 +23,26 @@ import WireFormat
                 var output = [UInt8](repeating: 0, count: LZ4F_compressFrameBound(bytes.count, nil))
                 let count = LZ4F_compressFrame(&output, output.count, bytes, bytes.count, nil)
                 return Array(output[..<count])
+            case .xz:
+                var (output, count) = ([UInt8](repeating: 0, count: lzma_stream_buffer_bound(bytes.count)), 0)
+                let room = output.count
+                _ = lzma_easy_buffer_encode(0, LZMA_CHECK_CRC64, nil, bytes, bytes.count, &output, &count, room)
+                return Array(output[..<count])
+            case .bzip2:
+                var input = bytes.map { CChar(truncatingIfNeeded: $0) } + [0]
+                var output = [CChar](repeating: 0, count: 2 * bytes.count + 600)
+                var count = UInt32(output.count)
+                BZ2_bzBuffToBuffCompress(&output, &count, &input, UInt32(bytes.count), 1, 0, 0)
+                return output[..<Int(count)].map { UInt8(truncatingIfNeeded: $0) }
+            }
+        }
+
+        /// What the format allows between two frames.
+        var filler: [UInt8] {
+            switch self {
+            case .zstd, .lz4: [0x5A, 0x2A, 0x4D, 0x18, 3, 0, 0, 0, 1, 2, 3]
+            case .xz: [0, 0, 0, 0]
+            case .bzip2: []
             }
         }
     }
@@ -49,15 +71,23 @@ import WireFormat
         return (file.bytes, packets)
     }()
 
-    /// As one frame, and as several frames with skippable and empty frames between them.
+    /// As one frame, and as several frames with filler and an empty frame between them.
     @Test(arguments: Compressor.allCases) func wholeFiles(_ compressor: Compressor) throws {
         let (bytes, packets) = Self.capture
         try expect(packets, from: compressor.frame(bytes))
-        let skipped: [UInt8] = [0x5A, 0x2A, 0x4D, 0x18, 3, 0, 0, 0, 1, 2, 3]
         let pieces = [bytes[..<10], bytes[10..<10], bytes[10..<300_000], bytes[300_000...]].map {
             compressor.frame(Array($0))
         }
-        try expect(packets, from: pieces[0] + skipped + pieces[1] + pieces[2] + pieces[3])
+        try expect(packets, from: pieces[0] + compressor.filler + pieces[1] + pieces[2] + pieces[3])
+    }
+
+    @Test(arguments: ["bz2", "lz4", "xz", "zst"]) func filesOfTheRealCompressors(_ suffix: String) throws {
+        let plain = "\(TestSupport.folder)/../Tests/Captures/token.pcap"
+        let expected = ReadPacket.all(of: try PacketReader(path: plain))
+        let result = ReadPacket.all(of: try PacketReader(path: "\(plain).\(suffix)"))
+        #expect(!expected.packets.isEmpty)
+        #expect(result.packets == expected.packets)
+        #expect(result.error == nil)
     }
 
     /// Parallel zstd begins with a frame that holds only the size of the next frame.

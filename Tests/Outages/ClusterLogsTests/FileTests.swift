@@ -66,6 +66,19 @@ struct FileTests {
         #expect(log.nodes == ["host1": 1] && log.hasRemark("cut was not read to its end: damaged or truncated"))
     }
 
+    @Test(arguments: ["bz2", "lz4", "xz", "zst"]) func capturesAreFoundInEveryCompression(_ suffix: String) throws {
+        let folder = try TemporaryFolder()
+        let plain = "\(TestSupport.folder)/../Tests/Captures/token.pcap"
+        let capture = "\(plain).\(suffix)"
+        #expect(!LogInput.holdsLogs(capture))
+        try folder.shell("mkdir ticket; cp \(capture) ticket/")
+        var reader = LogReader()
+        reader.collectsCaptures = true
+        let log = try reader.read([LogInput(path: "\(folder.path)/ticket")])
+        let found = try #require(log.captures.first)
+        #expect(FileHandle(forReadingAtPath: found.path)?.availableData == FileManager.default.contents(atPath: plain))
+    }
+
     /// Not with gzip, whose checksum libarchive does not verify.
     @Test(.needs("xz"), arguments: ["tar cf", "tar cJf"])
     func damagedArchivesInventNoHost(packing: String) throws {

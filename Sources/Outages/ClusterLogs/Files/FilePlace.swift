@@ -36,7 +36,7 @@ struct FilePlace: Hashable {
     var hasStandardName: Bool {
         let words: Set<Substring> = [
             "corosync", "qdevice", "pacemaker", "sbd", "messages", "syslog", "daemon", "journal", "cluster", "ha",
-            "warn", "log", "txt", "json", "fenced", "qdiskd", "rgmanager", "gz", "xz", "bz", "zst",
+            "warn", "log", "txt", "json", "fenced", "qdiskd", "rgmanager", "gz", "xz", "bz", "zst", "lz",
         ]
         let parts = fileName.split { !$0.isLetter }
         return !parts.isEmpty && parts.allSatisfy(words.contains)
