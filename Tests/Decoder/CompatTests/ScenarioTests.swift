@@ -22,6 +22,15 @@ import Testing
         #expect(throws: FixtureError.self) { try scenario(text) }
     }
 
+    @Test func aFileWithCRLFMeansTheSame() throws {
+        let folder = try TemporaryFolder()
+        let path = try folder.write("scenario.txt", Self.sample.replacing("\n", with: "\r\n"))
+        let (read, expected) = (try scenario(LibraryFile.text(path)), try scenario(Self.sample))
+        #expect(read.setup == expected.setup)
+        #expect(read.events.map(\.action) == expected.events.map(\.action))
+        withExtendedLifetime(folder) {}
+    }
+
     @Test func eventsAreOrderedByTime() throws {
         let read = try scenario(Self.sample)
         let client = Scenario.Client(node: 1, name: "a")

@@ -8,7 +8,7 @@ package enum LibraryFile {
     /// Far larger than any text in the library. It also bounds the decompression of a file.
     static let sizeLimit = 64 << 20
 
-    /// The text of `path`, inflated when it is gzip'd.
+    /// The text of `path`, inflated when it is gzip'd. Its lines end with LF.
     package static func text(_ path: String) throws(FixtureError) -> String {
         guard let file = gzopen(path, "r") else { throw FixtureError(path, String(cString: strerror(errno))) }
         defer { gzclose(file) }
@@ -21,6 +21,8 @@ package enum LibraryFile {
             guard content.count < sizeLimit else { throw FixtureError(path, "is larger than \(sizeLimit >> 20) MiB") }
             content.append(contentsOf: chunk[..<Int(count)])
         }
+        // Swift takes CRLF for one character, at which no reader would split its lines.
+        if content.contains(UInt8(ascii: "\r")) { content.replace(Array("\r\n".utf8), with: [UInt8(ascii: "\n")]) }
         return String(decoding: content, as: UTF8.self)
     }
 
