@@ -443,7 +443,7 @@ Part.decoder.tests(
 
 // MARK: Outages
 
-Part.outages.module("ClusterLogs", ["CArchive", "Unpacking"])
+Part.outages.module("ClusterLogs", ["CArchive", "Unpacking", "WireFormat"])
 Part.outages.module(
     "OutageAnalysis",
     [

@@ -1,4 +1,5 @@
 import Reporting
+import WireFormat
 
 extension NodeReport {
     /// A copy with a message's length, hash and, if it is short and printable, text.
@@ -40,9 +41,7 @@ enum MessagePayload {
 
     /// The 32-bit FNV-1a hash, in eight hexadecimal digits.
     static func hash(_ bytes: UnsafeRawBufferPointer) -> String {
-        var hash: UInt32 = 0x811C_9DC5
-        for byte in bytes { hash = (hash ^ UInt32(byte)) &* 0x0100_0193 }
-        return Hex.digits(hash, width: 8)
+        Hex.digits(FNV32.of(bytes), width: 8)
     }
 
     /// The payload as text, when it is short and printable.

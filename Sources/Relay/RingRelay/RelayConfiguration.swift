@@ -35,13 +35,13 @@ public struct RelayConfiguration: Sendable, Hashable {
 
     /// A hash of the settings that all relays must share: FNV-1a over ids, addresses and names.
     var fingerprint: UInt64 {
-        var hash: UInt64 = 0xCBF2_9CE4_8422_2325
+        var hash = FNV64()
         for node in nodes.sorted(by: { $0.id < $1.id }) {
             let id = (0..<4).map { UInt8(truncatingIfNeeded: node.id >> (8 * UInt32($0))) }
-            for byte in id + node.addresses.flatMap(\.networkBytes) + node.name.utf8 + [0] {
-                hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3
-            }
+            hash.add(bytes: id + node.addresses.flatMap(\.networkBytes))
+            hash.add(bytes: node.name.utf8)
+            hash.add(0)
         }
-        return hash
+        return hash.value
     }
 }

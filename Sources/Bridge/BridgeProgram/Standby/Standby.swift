@@ -216,8 +216,6 @@ extension StandbyRules {
         let links =
             settings.corosyncConf.knet == nil ? [] : settings.nodes.compactMap { settings.secondAddresses[$0.id] }
         // FNV-1a, which detects mistakes. The heartbeat is authenticated anyway.
-        files = (nodes + ports + links.map { "\($0)" }).joined(separator: "\n").utf8.reduce(0xCBF2_9CE4_8422_2325) {
-            ($0 ^ UInt64($1)) &* 0x100_0000_01B3
-        }
+        files = FNV64.of((nodes + ports + links.map { "\($0)" }).joined(separator: "\n").utf8)
     }
 }

@@ -1,6 +1,7 @@
 import Bridging
 import CmanNode
 import EngineKit
+import WireFormat
 
 /// Tracks which messages of native members have been accepted, and which proxies owe an acknowledgement for them.
 ///
@@ -29,12 +30,11 @@ package struct ReceivedMessages: Sendable {
 
         /// FNV-1a, because the next process must arrive at the same value.
         static func digest(of message: CmanUserMessage, _ payload: UnsafeRawBufferPointer) -> UInt32 {
-            let prime: UInt32 = 16_777_619
-            var digest: UInt32 = 2_166_136_261
-            digest = (digest ^ message.target) &* prime
-            digest = (digest ^ UInt32(message.targetPort)) &* prime
-            for byte in payload { digest = (digest ^ UInt32(byte)) &* prime }
-            return max(1, digest)
+            var digest = FNV32()
+            digest.add(message.target)
+            digest.add(UInt32(message.targetPort))
+            digest.add(bytes: payload)
+            return max(1, digest.value)
         }
 
         func mayEqual(_ other: Identity) -> Bool {

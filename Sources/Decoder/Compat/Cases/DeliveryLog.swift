@@ -1,3 +1,5 @@
+import WireFormat
+
 /// The events delivered to a member of a group, in order.
 package struct DeliveryLog: Sendable {
     /// A message, as its receivers identify it.
@@ -8,17 +10,17 @@ package struct DeliveryLog: Sendable {
         package var hash: UInt32
 
         package init(sender: UInt32, content: UnsafeRawBufferPointer) {
-            var hash: UInt32 = 0x811C_9DC5
+            var hash = FNV32()
             if let start = content.baseAddress?.assumingMemoryBound(to: UInt8.self) {
                 // An iterator costs ten times as much in a debug build.
                 let end = start + content.count
                 var place = start
                 while place != end {
-                    hash = (hash ^ UInt32(place.pointee)) &* 0x0100_0193
+                    hash.add(UInt32(place.pointee))
                     place += 1
                 }
             }
-            self.init(sender: sender, length: content.count, hash: hash)
+            self.init(sender: sender, length: content.count, hash: hash.value)
         }
 
         package init(sender: UInt32, length: Int, hash: UInt32) {

@@ -1,3 +1,5 @@
+import WireFormat
+
 /// One node's view of the cluster membership at one moment.
 public struct MembershipView: Sendable, Hashable {
     /// When, in seconds since the first frame of the capture.
@@ -105,7 +107,7 @@ public enum ContentHash: String, Sendable, Hashable, CaseIterable {
     /// The hash of `bytes`.
     public func callAsFunction(_ bytes: some Sequence<UInt8>) -> UInt32 {
         switch self {
-        case .fnv1a: bytes.reduce(0x811C_9DC5) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
+        case .fnv1a: FNV32.of(bytes)
         case .times31: bytes.reduce(0) { $0 &* 31 &+ UInt32($1) }
         case .byteSum: bytes.reduce(0) { $0 &+ UInt32($1) }
         }

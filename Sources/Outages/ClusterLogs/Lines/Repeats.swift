@@ -1,3 +1,5 @@
+import WireFormat
+
 /// Limits the messages that one host logs repeatedly, so that they do not crowd out the events that matter.
 struct Repeats {
     enum Verdict {
@@ -107,6 +109,8 @@ struct Repeats {
 extension LogEvent {
     /// The same for messages that differ only in their digits (FNV-1a).
     public static func wording(of text: some Sequence<UInt8>) -> UInt64 {
-        text.reduce(0xCBF2_9CE4_8422_2325) { $1 &- UInt8(ascii: "0") < 10 ? $0 : ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        var hash = FNV64()
+        for byte in text where byte &- UInt8(ascii: "0") >= 10 { hash.add(UInt64(byte)) }
+        return hash.value
     }
 }
