@@ -133,7 +133,11 @@ Part.core.module(
 )
 Part.core.module("PacemakerConfiguration", ["Configuration", "Reporting", "Unpacking"], heat: .cold)
 Part.core.module("UpgradeModel", ["EngineKit", "Reporting"])
-Part.core.module("DaemonQueries", ["Configuration", "EngineKit", "LinuxRuntime", "UpgradeModel"], heat: .cold)
+Part.core.module(
+    "DaemonQueries",
+    ["Configuration", "EngineKit", "LinuxRuntime", "Reporting", "UpgradeModel"],
+    heat: .cold
+)
 Part.core.module("Laboratory", heat: .cold)
 Part.core.module(
     "NodeProgram",

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 /// An XML element with its attributes and children. A CIB has no other content that matters.
 package struct CIBElement: Equatable {
@@ -45,11 +46,8 @@ package struct CIBElement: Equatable {
     }
 
     package var text: String {
-        func escaped(_ value: String) -> String {
-            value.unicodeScalars.map { "&<>\"\t\n\r".unicodeScalars.contains($0) ? "&#\($0.value);" : String($0) }
-                .joined()
-        }
-        let pairs = attributes.sorted { $0.key < $1.key }.map { " \($0.key)=\"\(escaped($0.value))\"" }.joined()
+        let pairs = attributes.sorted { $0.key < $1.key }.map { " \($0.key)=\"\(XMLText.attribute($0.value))\"" }
+            .joined()
         return "<\(name)\(pairs)>\(children.map(\.text).joined())</\(name)>"
     }
 }

@@ -2,60 +2,42 @@ import CompatWire
 import Reporting
 
 extension CompatReport {
-    /// The element that marks a test case which has not passed.
-    private enum Outcome: String {
-        case failure, error, skipped
-    }
-
     /// junit.xml: a suite for each pair and a case for each cell.
     var junit: String {
-        var lines = [
-            #"<?xml version="1.0" encoding="UTF-8"?>"#, #"<testsuites name="ringbridge compat" \#(totals(results))>"#,
-        ]
-        for section in sections {
-            lines.append(#"  <testsuite name="\#(PageText.html(section.pair.name))" \#(totals(section.results))>"#)
-            lines += section.results.flatMap(testCase)
-            lines += [
-                "    <system-out>\(Self.content(section.wireLines + [conclusion]))</system-out>", "  </testsuite>",
-            ]
+        let suites = sections.map { section in
+            JUnit.Suite(
+                section.pair.name,
+                seconds: Self.time(of: section.results),
+                cases: section.results.map(testCase),
+                output: section.wireLines + [conclusion]
+            )
         }
-        return (lines + ["</testsuites>"]).map { $0 + "\n" }.joined()
+        return JUnit.document("ringbridge compat", suites)
     }
 
     /// A result that is accepted, but no pass, counts as skipped. If all were, a server would show a failed run as good.
-    private func outcome(of result: CellResult) -> Outcome? {
+    private func outcome(of result: CellResult) -> JUnit.Outcome? {
         if result.verdict == .laboratoryFailure || hasTestedNothing { return .error }
         return !isAccepted(result) ? .failure : result.verdict == .pass ? nil : .skipped
     }
 
-    private func totals(_ results: [CellResult]) -> String {
-        func count(_ wanted: Outcome) -> Int { results.count { outcome(of: $0) == wanted } }
-        return #"tests="\#(results.count)" failures="\#(count(.failure))" errors="\#(count(.error))" "#
-            + #"skipped="\#(count(.skipped))" time="\#(Self.time(of: results))""#
-    }
-
-    private func testCase(_ result: CellResult) -> [String] {
-        let pair = PageText.html(result.cell.pair.name)
-        let name = PageText.html(String(result.cell.name.dropFirst(result.cell.pair.name.count + 1)))
-        var lines = [#"    <testcase classname="\#(pair)" name="\#(name)" time="\#(Self.time(of: [result]))">"#]
-        if let element = outcome(of: result)?.rawValue {
+    private func testCase(_ result: CellResult) -> JUnit.Case {
+        let name = String(result.cell.name.dropFirst(result.cell.pair.name.count + 1))
+        var test = JUnit.Case(name, seconds: Self.time(of: [result]))
+        if let outcome = outcome(of: result) {
             let parts = [change(of: result) ?? result.verdict.text, result.firstDifference?.summary, result.reason]
-            let message = PageText.html(parts.compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: ": "))
-            let explanation = Self.content(result.explanation)
-            lines.append(#"      <\#(element) message="\#(message)">\#(explanation)</\#(element)>"#)
+            let message = parts.compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: ": ")
+            test.verdict = (outcome, message, result.explanation)
         }
         if !result.isInherited {
             let diff = WireDiff([result]).lines
-            let output = (diff.isEmpty ? [] : ["Wire diff:"] + diff + [""]) + (result.evidence?.log ?? [])
-            lines.append("      <system-out>\(Self.content(output))</system-out>")
+            test.output = (diff.isEmpty ? [] : ["Wire diff:"] + diff + [""]) + (result.evidence?.log ?? [])
         }
-        return lines + ["    </testcase>"]
+        return test
     }
 
     private static func time(of results: [CellResult]) -> Double {
         let seconds = results.filter { !$0.isInherited }.flatMap(\.runs).map(\.seconds).reduce(0, +)
         return (seconds * 10).rounded() / 10
     }
-
-    private static func content(_ lines: [String]) -> String { lines.map(PageText.html).joined(separator: "\n") }
 }

@@ -13,33 +13,18 @@ public struct JUnitReport: Sendable {
     }
 
     /// The XML document.
-    public var text: String {
-        let tests = results.reduce(0) { $0 + $1.checks.count }
-        let failures = results.reduce(0) { $0 + $1.failures.count }
-        let skips = results.reduce(0) { $0 + $1.skips.count }
-        let time = results.reduce(0) { $0 + $1.seconds }
-        var text =
-            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"\(PageText.html(name))\" tests=\"\(tests)\""
-        text += " failures=\"\(failures)\" skipped=\"\(skips)\" time=\"\(yamlSeconds(time))\">\n"
-        for result in results { text += suite(result) }
-        return text + "</testsuites>\n"
-    }
+    public var text: String { JUnit.document(name, results.map(suite)) }
 
-    private func suite(_ result: FixtureResult) -> String {
-        let name = PageText.html(result.fixture)
-        var text =
-            "  <testsuite name=\"\(name)\" tests=\"\(result.checks.count)\" failures=\"\(result.failures.count)\" errors=\"0\""
-        text += " skipped=\"\(result.skips.count)\" time=\"\(yamlSeconds(result.seconds))\">\n"
-        for check in result.checks {
-            text += "    <testcase classname=\"\(name)\" name=\"\(PageText.html(check.check))\""
+    private func suite(_ result: FixtureResult) -> JUnit.Suite {
+        let cases = result.checks.map { check in
+            var test = JUnit.Case(check.check)
             switch check.outcome {
-            case .passed: text += "/>\n"
-            case .failed(let reason):
-                text += ">\n      <failure message=\"\(PageText.html(reason))\"/>\n    </testcase>\n"
-            case .skipped(let reason):
-                text += ">\n      <skipped message=\"\(PageText.html(reason))\"/>\n    </testcase>\n"
+            case .passed: break
+            case .failed(let reason): test.verdict = (.failure, reason, [])
+            case .skipped(let reason): test.verdict = (.skipped, reason, [])
             }
+            return test
         }
-        return text + "  </testsuite>\n"
+        return JUnit.Suite(result.fixture, seconds: result.seconds, cases: cases)
     }
 }

@@ -104,7 +104,7 @@ package enum AgentInstaller {
         var text = ""
         func write(_ element: SourceElement) {
             guard !["fence", "unfence", "fencedevices", "fence_devices"].contains(element.name) else { return }
-            let attributes = element.attributes.sortedByKey.map { " \($0.key)=\"\(CIBWriter.escaped($0.value))\"" }
+            let attributes = element.attributes.sortedByKey.map { " \($0.key)=\"\(XMLText.attribute($0.value))\"" }
             text += "<\(element.name)\(attributes.joined())\(element.children.isEmpty ? "/" : "")>\n"
             guard !element.children.isEmpty else { return }
             element.children.forEach(write)

@@ -1,3 +1,5 @@
+import Reporting
+
 /// Writes a configuration as cib.xml.
 final class CIBWriter {
     private typealias Attributes = PacemakerConfiguration.Attributes
@@ -200,29 +202,9 @@ final class CIBWriter {
 
     private func tag(_ name: String, _ id: String?, _ attributes: Attributes) -> String {
         var tag = id.map { "\(name) id=\"\($0)\"" } ?? name
-        for (key, value) in attributes.sortedByKey { tag += " \(key)=\"\(Self.escaped(value))\"" }
+        for (key, value) in attributes.sortedByKey { tag += " \(key)=\"\(XMLText.attribute(value))\"" }
         return tag
     }
 
     private func line(_ content: String) { text += "\(String(repeating: "  ", count: depth))\(content)\n" }
-
-    static func escaped(_ value: String) -> String {
-        guard
-            value.utf8.contains(where: {
-                $0 < UInt8(ascii: " ") || $0 == UInt8(ascii: "&") || $0 == UInt8(ascii: "<") || $0 == UInt8(ascii: "\"")
-            })
-        else { return value }
-        var result = ""
-        for scalar in value.unicodeScalars {
-            switch scalar {
-            case "&": result += "&amp;"
-            case "<": result += "&lt;"
-            case "\"": result += "&quot;"
-            // A parser would turn these into spaces.
-            case "\t", "\n", "\r": result += "&#\(scalar.value);"
-            default: result.unicodeScalars.append(scalar)
-            }
-        }
-        return result
-    }
 }
