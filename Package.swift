@@ -523,10 +523,9 @@ Part.upgrade.module(
     "UpgradeAgent",
     [
         "Applications", "BridgeStatusAPI", "Bridging", "CCrypto", "Captures", "ClusterTransport", "CmanTools",
-        "Configuration", "DaemonQueries", "EngineKit",
-        "LinuxRuntime", "PacemakerPreflight", "Preflight", "PreflightKit", "RelayConfiguration", "RelayStatusAPI",
-        "Reporting", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeDriver", "UpgradeModel",
-        "WireFormat",
+        "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Preflight",
+        "PreflightKit", "RelayConfiguration", "RelayStatusAPI", "Reporting", "StatusQueries", "TotemNode",
+        "TotemSecurity", "TotemWire", "UpgradeDriver", "UpgradeModel", "WireFormat",
     ],
     heat: .cold,
     embedsFiles: true

@@ -91,7 +91,11 @@ import Testing
         for _ in 0..<200 {
             let (name, pattern) = (word("ab/"), word("ab/**"))
             let isMatch = try Regex(pattern.replacing("*", with: ".*")).wholeMatch(in: name) != nil
-            #expect(KnownResults.matches(name, pattern) == isMatch, "\(name) against \(pattern)")
+            #expect(Wildcard.matches(name, pattern) == isMatch, "\(name) against \(pattern)")
+        }
+        for pattern in ["?", "[a]", "\\a"] {
+            #expect(Wildcard.matches(pattern, pattern))
+            #expect(!Wildcard.matches("a", pattern))
         }
     }
 }

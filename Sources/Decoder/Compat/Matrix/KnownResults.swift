@@ -62,7 +62,9 @@ package struct KnownResults: Sendable {
     }
 
     /// The results that the first matching entry allows.
-    func expected(of cell: String) -> [String] { entries.first { Self.matches(cell, $0.pattern) }?.results ?? ["pass"] }
+    func expected(of cell: String) -> [String] {
+        entries.first { Wildcard.matches(cell, $0.pattern) }?.results ?? ["pass"]
+    }
 
     func allows(_ verdict: Verdict, of cell: String) -> Bool {
         let hasPassed = verdict == .pass || verdict == .restricted
@@ -96,17 +98,5 @@ package struct KnownResults: Sendable {
         form.scenario = .form
         form.seed = nil
         return allows(result.verdict, of: form.name)
-    }
-
-    static func matches(_ name: String, _ pattern: String) -> Bool {
-        let parts = pattern.split(separator: "*", omittingEmptySubsequences: false)
-        guard parts.count > 1, let first = parts.first, let last = parts.last else { return name == pattern }
-        guard name.hasPrefix(first) else { return false }
-        var rest = name.dropFirst(first.count)
-        for part in parts.dropFirst().dropLast() where !part.isEmpty {
-            guard let range = rest.firstRange(of: part) else { return false }
-            rest = rest[range.upperBound...]
-        }
-        return rest.hasSuffix(last)
     }
 }

@@ -153,20 +153,10 @@ public struct FixtureCatalogue: Sendable {
         guard !patterns.isEmpty else { return try all.map { try fixture($0) } }
         var chosen: [String] = []
         for pattern in patterns {
-            let matches = all.filter { Self.matches($0, pattern) }
+            let matches = all.filter { Wildcard.matches($0, "*\(pattern)*") }
             guard !matches.isEmpty else { throw FixtureError(fixturesDirectory, "no fixture is called \(pattern)") }
             chosen += matches
         }
         return try Set(chosen).sorted().map { try fixture($0) }
-    }
-
-    /// Whether `name` holds the parts of `pattern` between its asterisks, in order.
-    static func matches(_ name: String, _ pattern: String) -> Bool {
-        var rest = Substring(name)
-        for part in pattern.split(separator: "*") {
-            guard let range = rest.place(of: part.utf8) else { return false }
-            rest = rest[range.upperBound...]
-        }
-        return true
     }
 }
