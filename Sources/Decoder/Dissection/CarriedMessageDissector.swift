@@ -4,10 +4,8 @@ import WireFormat
 
 /// Dissects complete messages of the process groups.
 struct CarriedMessageDissector {
-    let layouts: CarriedMessageLayouts
+    let layouts = CarriedMessageLayouts.standard
     private let pacemaker = PacemakerDissector()
-
-    init(layouts: CarriedMessageLayouts) { self.layouts = layouts }
 
     /// Dissects a process-group message whose last byte is in message `index` of the packet at `position`. A truncated
     /// message is dissected as far as it goes.

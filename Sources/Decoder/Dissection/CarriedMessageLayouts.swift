@@ -4,16 +4,15 @@ import WireFormat
 /// A table of the messages above totempg, with every layout specialised for the field tree.
 public final class CarriedMessageLayouts: Sendable {
     /// The messages that Ringbridge knows.
-    public static let standard = CarriedMessageLayouts(ServiceMessages.self)
+    public static let standard = CarriedMessageLayouts()
 
     /// Finds the row of a message.
-    public let index: ServiceMessageIndex
+    public let index = ServiceMessageIndex.standard
     private let walks: [Collector.Walk]
 
-    public init<Table: ServiceMessageTable>(_ table: Table.Type) {
-        index = ServiceMessageIndex(table)
+    private init() {
         var collector = Collector()
-        Table.visit(&collector)
+        ServiceMessages.visit(&collector)
         walks = collector.walks
     }
 

@@ -18,11 +18,10 @@ public struct PacketDissector {
     private let source: (any PacketSource)?
 
     /// `source` supplies the names of files and interfaces. `keys` are tried on encrypted packets, and the empty key
-    /// always is. `layouts` defines the known messages above totempg.
-    public init(source: (any PacketSource)? = nil, keys: [SecurityKey] = [], layouts: CarriedMessageLayouts = .standard)
-    {
+    /// always is.
+    public init(source: (any PacketSource)? = nil, keys: [SecurityKey] = []) {
         self.source = source
-        totem = TotemDissector(keys: keys, layouts: layouts)
+        totem = TotemDissector(keys: keys)
     }
 
     /// The parts of each packet to dissect.

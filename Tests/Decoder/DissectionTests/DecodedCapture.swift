@@ -63,8 +63,6 @@ struct FrameSource {
     var linkType = LinkType.ethernet
     /// The keys to try on encrypted packets.
     var keys: [SecurityKey] = []
-    /// The messages above totempg that are known.
-    var layouts = CarriedMessageLayouts.standard
     var frames: [Frame] = []
 
     /// No frames yet.
@@ -99,7 +97,7 @@ struct FrameSource {
         selection: FieldSelection? = nil,
         _ body: (Dissection) throws -> Void
     ) rethrows {
-        var dissector = PacketDissector(keys: keys, layouts: layouts)
+        var dissector = PacketDissector(keys: keys)
         dissector.keepsFrames = keepingFrames
         dissector.interest = interest
         dissector.selection = selection

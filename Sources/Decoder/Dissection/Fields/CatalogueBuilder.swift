@@ -6,8 +6,6 @@ struct CatalogueBuilder {
     private(set) var groups: [FieldCatalogue.Group] = []
     private(set) var messages: [FieldCatalogue.Message] = []
     private(set) var protocols: [StaticString] = []
-    /// The field descriptions from the table of messages, by full name.
-    private(set) var descriptions: [String: String] = [:]
     private var fieldIndex: [String: Int] = [:]
     private var groupNames: Set<String> = []
 
@@ -44,11 +42,6 @@ struct CatalogueBuilder {
             assertionFailure("\(protocolName) \(owner ?? ""): \(error)")
         }
         add(describer.sink, of: owner, dialects: dialects)
-    }
-
-    /// Records descriptions for fields of the protocol.
-    mutating func describe(_ fields: [(name: StaticString, meaning: StaticString)], of protocolName: StaticString) {
-        for field in fields { descriptions["\(protocolName).\(field.name)"] = field.meaning.description }
     }
 
     /// Adds a protocol that has no fields, or not yet.

@@ -5,9 +5,8 @@ import TotemWire
 import WireFormat
 
 extension CatalogueBuilder {
-    /// Adds every layout of the dissector, including the messages above totempg in `index`. Message kinds are
-    /// enumerated, so a new one is listed automatically.
-    mutating func addAllLayouts(_ index: ServiceMessageIndex) {
+    /// Adds every layout of the dissector. Message kinds are enumerated, so a new one is listed automatically.
+    mutating func addAllLayouts() {
         addHeaders()
         addEnvelopes()
         addCman()
@@ -20,7 +19,7 @@ extension CatalogueBuilder {
         addRingTests()
         addKnet()
         addProcessGroups()
-        addServices(index)
+        addServices()
         addPacemaker()
         addRedHatPrograms()
         addDLMControl()
@@ -140,14 +139,14 @@ extension CatalogueBuilder {
         }
     }
 
-    private mutating func addServices(_ index: ServiceMessageIndex) {
+    private mutating func addServices() {
         for generation in TotemGeneration.allCases {
             let dialects = [Dialect(generation)]
-            for (number, row) in index.rows.enumerated() where row.generations.contains(generation) {
-                describe(row.fields, of: row.protocolName)
+            for (number, row) in ServiceMessageIndex.standard.rows.enumerated()
+            where row.generations.contains(generation) {
                 add(row.protocolName, message: row.name.description, isCarried: true, dialects: dialects) {
                     (describer: inout Describer) throws(WireError) in
-                    var message = ServiceMessage(row: number, of: index, ServiceMessageBytes(noneOf: generation))
+                    var message = ServiceMessage(row: number, ServiceMessageBytes(noneOf: generation))
                     try message.visit(&describer)
                 }
             }

@@ -32,9 +32,7 @@ public struct FieldCatalogue: Sendable {
             }
         }
 
-        public var description: String { ownDescription ?? FieldDescriptions.description(of: name) ?? "" }
-        /// Its description from the table of messages.
-        var ownDescription: String?
+        public var description: String { FieldDescriptions.description(of: name) ?? "" }
     }
 
     /// A structure or a list of structures. It has no value of its own, but can be looked up by name.
@@ -75,15 +73,11 @@ public struct FieldCatalogue: Sendable {
     private let groupIndex: [String: Int]
     private let messageIndex: [String: Int]
 
-    /// Collects the fields of every layout. The messages above totempg come from `layouts`.
-    public init(layouts: CarriedMessageLayouts = .standard) {
+    /// Collects the fields of every layout.
+    public init() {
         var builder = CatalogueBuilder()
-        builder.addAllLayouts(layouts.index)
-        fields = builder.fields.map { field in
-            var field = field
-            field.ownDescription = builder.descriptions[field.name]
-            return field
-        }
+        builder.addAllLayouts()
+        fields = builder.fields
         groups = builder.groups
         messages = builder.messages
         protocols = builder.protocols

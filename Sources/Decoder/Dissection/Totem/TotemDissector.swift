@@ -38,8 +38,8 @@ struct TotemDissector {
     private var opener: SecurityOpener
 
     /// `keys` are tried on encrypted packets, and `layouts` defines the known messages.
-    init(keys: [SecurityKey], layouts: CarriedMessageLayouts) {
-        carried = CarriedMessageDissector(layouts: layouts)
+    init(keys: [SecurityKey]) {
+        carried = CarriedMessageDissector()
         opener = SecurityOpener(keys: keys)
     }
 

@@ -47,40 +47,24 @@ public struct ServiceMessage: Sendable {
     /// The message's row in the table; nil if the generation lacks the message.
     public let row: ServiceMessageRow?
     public var body: Body
-    /// A message that only the table knows; `body` has it as an unknown one.
-    public var other: (any WireStructure)?
     /// Bytes after the message. Receivers ignore them.
     public var trailing = ByteRange()
 
-    /// The message type; nil for one that the generation does not have, or that only the table knows.
+    /// The message type; nil for one that the generation does not have.
     public var kind: ServiceMessageKind? { row?.kind }
-
-    /// The value that a row of the table creates.
-    enum Content {
-        case body(Body)
-        case other(any WireStructure)
-    }
 
     /// A zeroed message of `kind` in `generation`, for readers and describers. Nil means a message that the generation
     /// lacks.
     public init(_ kind: ServiceMessageKind?, of generation: TotemGeneration) {
-        let index = ServiceMessageIndex.standard
-        self.init(
-            row: kind.flatMap { index.row(of: $0, in: generation) },
-            of: index,
-            ServiceMessageBytes(noneOf: generation)
-        )
+        let row = kind.flatMap { ServiceMessageIndex.standard.row(of: $0, in: generation) }
+        self.init(row: row, ServiceMessageBytes(noneOf: generation))
     }
 
-    /// A zeroed message for `row` of `index`, with the shape of `bytes`. Nil means an unknown message.
-    package init(row: Int?, of index: ServiceMessageIndex, _ bytes: ServiceMessageBytes) {
+    /// A zeroed message for `row` of the table, with the shape of `bytes`. Nil means an unknown message.
+    package init(row: Int?, _ bytes: ServiceMessageBytes) {
+        let index = ServiceMessageIndex.standard
         self.row = row.map { index.rows[$0] }
-        body = .unknown(ServiceHeader(of: bytes.generation))
-        guard let row else { return }
-        switch index.content(ofRow: row, bytes) {
-        case .body(let known): body = known
-        case .other(let layout): other = layout
-        }
+        body = row.map { index.body(ofRow: $0, bytes) } ?? .unknown(ServiceHeader(of: bytes.generation))
     }
 
     /// A zeroed message of the kind that `payload` starts with, for callers that use their own visitor.
@@ -88,11 +72,10 @@ public struct ServiceMessage: Sendable {
         matching payload: UnsafeRawBufferPointer,
         in group: ServiceGroup,
         of generation: TotemGeneration,
-        byteOrder: ByteOrder,
-        index: ServiceMessageIndex = .standard
+        byteOrder: ByteOrder
     ) throws(WireError) {
         let bytes = ServiceMessageBytes(payload, of: generation, byteOrder: byteOrder)
-        self.init(row: try index.row(of: bytes, in: group), of: index, bytes)
+        self.init(row: try ServiceMessageIndex.standard.row(of: bytes, in: group), bytes)
         guard kind == nil else { return }
         if group == .cman {
             body = .cman(CmanOnTotemMessage(matching: bytes))
@@ -106,10 +89,9 @@ public struct ServiceMessage: Sendable {
         reading payload: UnsafeRawBufferPointer,
         in group: ServiceGroup,
         of generation: TotemGeneration,
-        byteOrder: ByteOrder,
-        index: ServiceMessageIndex = .standard
+        byteOrder: ByteOrder
     ) throws(WireError) {
-        try self.init(matching: payload, in: group, of: generation, byteOrder: byteOrder, index: index)
+        try self.init(matching: payload, in: group, of: generation, byteOrder: byteOrder)
         var reader = WireReader(payload, byteOrder: byteOrder)
         try visit(&reader)
     }
@@ -126,12 +108,7 @@ public struct ServiceMessage: Sendable {
     /// Visits every field, in wire order.
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
-        if var layout = other {
-            try layout.visit(&visitor)
-            other = layout
-        } else {
-            try visitBody(&visitor)
-        }
+        try visitBody(&visitor)
         if V.purpose != .write, visitor.includes(visitor.remaining > 0) {
             try visitor.payload("trailing", &trailing)
         }

@@ -3,12 +3,12 @@ import WireFormat
 /// A table of the messages above totempg, indexed by their leading bytes.
 public struct ServiceMessageIndex: Sendable {
     /// The messages that Ringbridge knows.
-    public static let standard = ServiceMessageIndex(ServiceMessages.self)
+    public static let standard = ServiceMessageIndex()
 
     /// All messages, in the order of the table.
     public let rows: [ServiceMessageRow]
     /// Makes a message with zero fields, by row.
-    private let contents: [@Sendable (ServiceMessageBytes) -> ServiceMessage.Content]
+    private let bodies: [@Sendable (ServiceMessageBytes) -> ServiceMessage.Body]
     /// The row of each number, by generation and line; -1 is none.
     private let places: [Int16]
     /// The rows of a kind, which can have another layout in later generations.
@@ -19,16 +19,15 @@ public struct ServiceMessageIndex: Sendable {
     /// One line per service number, followed by the groups without services.
     private static let lines = 32 + 4
 
-    /// The messages of `table`.
-    public init<Table: ServiceMessageTable>(_ table: Table.Type) {
+    private init() {
         var collector = Collector()
-        Table.visit(&collector)
+        ServiceMessages.visit(&collector)
         rows = collector.rows
-        contents = collector.contents
+        bodies = collector.bodies
         var rowsOfKind: [ServiceMessageKind: [Int]] = [:]
         var places = [Int16](repeating: -1, count: TotemGeneration.allCases.count * Self.lines * Self.width)
         for (index, row) in rows.enumerated() {
-            if let kind = row.kind { rowsOfKind[kind, default: []].append(index) }
+            rowsOfKind[row.kind, default: []].append(index)
             for generation in TotemGeneration.allCases where row.generations.contains(generation) {
                 if let place = Self.place(of: row, in: generation) { places[place] = Int16(index) }
             }
@@ -42,15 +41,16 @@ public struct ServiceMessageIndex: Sendable {
 
     private struct Collector: ServiceMessageVisitor {
         var rows: [ServiceMessageRow] = []
-        var contents: [@Sendable (ServiceMessageBytes) -> ServiceMessage.Content] = []
+        var bodies: [@Sendable (ServiceMessageBytes) -> ServiceMessage.Body] = []
 
         mutating func message<Layout: WireStructure>(
             _ row: ServiceMessageRow,
             _ body: (@Sendable (Layout) -> ServiceMessage.Body)?,
             _ layout: @escaping @Sendable (ServiceMessageBytes) -> Layout
         ) {
+            guard let body else { preconditionFailure("\(row.name) has no case of ServiceMessage.Body") }
             rows.append(row)
-            contents.append { bytes in body.map { .body($0(layout(bytes))) } ?? .other(layout(bytes)) }
+            bodies.append { body(layout($0)) }
         }
     }
 
@@ -97,7 +97,7 @@ public struct ServiceMessageIndex: Sendable {
 
     /// The message of a command of cman.
     func kind(ofCommand command: UInt8, in generation: TotemGeneration) -> ServiceMessageKind? {
-        row(ofCommand: command, in: generation).flatMap { rows[$0].kind }
+        row(ofCommand: command, in: generation).map { rows[$0].kind }
     }
 
     private func row(_ number: UInt16, line: Int, _ generation: TotemGeneration) -> Int? {
@@ -152,7 +152,7 @@ public struct ServiceMessageIndex: Sendable {
     }
 
     /// A message of a row whose fields are all zero, of the shape that `bytes` have.
-    func content(ofRow row: Int, _ bytes: ServiceMessageBytes) -> ServiceMessage.Content { contents[row](bytes) }
+    func body(ofRow row: Int, _ bytes: ServiceMessageBytes) -> ServiceMessage.Body { bodies[row](bytes) }
 }
 
 extension TotemGeneration {

@@ -1,7 +1,6 @@
 import WireFormat
 
-/// The messages above totempg: those of the services, of synchronisation, and of cman. The list is final: rows added to
-/// `ServiceMessages` get no case.
+/// The messages above totempg: those of the services, of synchronisation, and of cman.
 public enum ServiceMessageKind: Sendable, Hashable {
     case syncBarrier
     case syncServiceBuild
@@ -63,15 +62,15 @@ extension ServiceMessageKind {
 
     /// All kinds of messages that `generation` has.
     public static func all(of generation: TotemGeneration) -> [ServiceMessageKind] {
-        ServiceMessageIndex.standard.rows.filter { $0.generations.contains(generation) }.compactMap(\.kind)
+        ServiceMessageIndex.standard.rows.filter { $0.generations.contains(generation) }.map(\.kind)
     }
 
     /// The kind of a message of Totem group `group` that starts with `header`; nil when the header's generation has no
     /// such message, or when messages of the group have no such header.
     public init?(_ header: ServiceHeader, in group: ServiceGroup) {
         let index = ServiceMessageIndex.standard
-        guard let row = index.row(of: header, in: group), let kind = index.rows[row].kind else { return nil }
-        self = kind
+        guard let row = index.row(of: header, in: group) else { return nil }
+        self = index.rows[row].kind
     }
 
     /// The newest message of function `number` of `service`, which the table has.

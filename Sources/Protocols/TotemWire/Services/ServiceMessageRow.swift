@@ -10,24 +10,19 @@ public struct ServiceMessageRow: Sendable {
     public let generations: ClosedRange<TotemGeneration>
     /// The one-line summary that follows its name.
     public let summary: [ServiceSummaryPart]
-    /// Descriptions of the fields specific to this message, by name without the protocol prefix.
-    public let fields: [(name: StaticString, meaning: StaticString)]
-    /// The case of `ServiceMessageKind` that it has; nil for a message that the table alone knows.
-    public let kind: ServiceMessageKind?
+    public let kind: ServiceMessageKind
 
     public init(
         _ name: StaticString,
         _ place: ServiceMessagePlace,
         _ generations: ClosedRange<TotemGeneration>,
         summary: [ServiceSummaryPart] = [],
-        fields: [(name: StaticString, meaning: StaticString)] = [],
-        kind: ServiceMessageKind? = nil
+        kind: ServiceMessageKind
     ) {
         self.name = name
         self.place = place
         self.generations = generations
         self.summary = summary
-        self.fields = fields
         self.kind = kind
     }
 

@@ -5,9 +5,8 @@ import WireFormat
 /// All messages above totempg, one per row (docs/protocol/totem-services.md, docs/protocol/totem-sync.md). Decoding,
 /// names, filters, the schema and the summary are derived from this table.
 ///
-/// A row starts with its cases of `ServiceMessageKind` and `ServiceMessage.Body`, if it has them. Both enumerations are
-/// final, so that a client's `switch` stays exhaustive: a new message is a row without cases.
-public enum ServiceMessages: ServiceMessageTable {
+/// A row starts with its cases of `ServiceMessageKind` and `ServiceMessage.Body`.
+public enum ServiceMessages {
     public typealias Body = ServiceMessage.Body
 
     @inlinable

@@ -1,16 +1,10 @@
 import WireFormat
 
-/// A table of messages above totempg. Callers pass a visitor, which is specialised for each message's layout, so that
-/// no field goes through a witness table.
-public protocol ServiceMessageTable {
-    /// Visits every message.
-    static func visit<V: ServiceMessageVisitor>(_ visitor: inout V)
-}
-
-/// Visits the messages of a table in order.
+/// Visits the rows of `ServiceMessages` in order. It is specialised for each message's layout, so that no field goes
+/// through a witness table.
 public protocol ServiceMessageVisitor {
     /// A message. `layout` makes one whose fields are all zero, of the shape that the given bytes have. `body` puts it
-    /// into a case of `ServiceMessage.Body`; nil for a message that has none.
+    /// into a case of `ServiceMessage.Body`.
     mutating func message<Layout: WireStructure>(
         _ row: ServiceMessageRow,
         _ body: (@Sendable (Layout) -> ServiceMessage.Body)?,
@@ -44,21 +38,6 @@ public struct ServiceMessageBytes {
 
 extension ServiceMessageVisitor {
     /// A message that begins with the header of the services.
-    @inlinable
-    public mutating func message<Layout: ServiceLayout>(
-        _ layout: Layout.Type,
-        _ name: StaticString,
-        _ place: ServiceMessagePlace,
-        _ generations: ClosedRange<TotemGeneration>,
-        summary: [ServiceSummaryPart] = [],
-        fields: [(name: StaticString, meaning: StaticString)] = []
-    ) {
-        message(ServiceMessageRow(name, place, generations, summary: summary, fields: fields), nil) {
-            Layout(of: $0.generation)
-        }
-    }
-
-    /// A message that has a case of `ServiceMessageKind` and one of `ServiceMessage.Body`.
     @inlinable
     mutating func message<Layout: ServiceLayout>(
         _ kind: ServiceMessageKind,
