@@ -54,7 +54,17 @@ struct LogEvidence {
             evidence.views[index].lacksQuorum = true
         }
         discountTimeouts(after: evidence.observations.filter { $0.sign == .crashed })
-        addFates(to: &evidence)
+        let lost = LogsOfLostNodes(
+            log: log,
+            roster: roster,
+            wording: wording,
+            timeouts: timeouts,
+            writers: writers,
+            states: states,
+            eventsOfHost: eventsOfHost,
+            breaks: evidence.breaks
+        )
+        evidence.observations += lost.observations
         separateLaterEnds(in: &evidence)
         evidence.refine(.restarted, .booted) { seen in
             seen.apply(
@@ -192,142 +202,6 @@ struct LogEvidence {
             if end ?? .max < seen.until { seen.until = seen.from }
         }
     }
-
-    /// When another node last logged that a host had joined its ring, or that a link to the host had come up.
-    private var lastContacts: [Host: Int64] {
-        var times: [Host: Int64] = [:]
-        for event in log.events {
-            var peers: [UInt32] = []
-            if case .link(let peer, _, true) = event.kind { peers = [peer] }
-            if case .membership(_, _, let joined, _) = event.kind { peers = joined }
-            for peer in peers.map(Host.node) where writers[peer]?.clock == writers[roster[event]]?.clock {
-                times[peer] = event.time
-            }
-        }
-        return times
-    }
-
-    /// Adds evidence from a node's own log about the time in which its peers had lost it.
-    private func addFates(to evidence: inout Evidence) {
-        // Logs are compared with each other where possible, because a capture may have another clock.
-        let missed = Set(evidence.breaks.filter { $0.manner == .logged }.map(\.target))
-        let lasting = evidence.breaks.filter { $0.manner == .logged && $0.isOpen && $0.link == nil }
-        let givenUp = Dictionary(grouping: lasting) { Pair($0.asker, $0.target) }.mapValues { $0.map(\.asker) }
-        let losses = Dictionary(grouping: lasting, by: \.asker)
-        // Only corosync 3 warns of a late token.
-        let mayBeCorosync2 =
-            !states.values.contains { $0.usesKnet || $0.settings[.version] == "3" }
-            && !log.events.contains { if case .tokenLate = $0.kind { true } else { false } }
-        let contacts = lastContacts
-        var seen: [Host: Set<Int64>] = [:]
-        for gap in evidence.breaks where gap.link == nil && (gap.manner == .logged || !missed.contains(gap.target)) {
-            guard let writer = writers[gap.target],
-                seen[gap.target, default: []].insert(gap.onset.time / Threshold.sameLoss).inserted
-            else { continue }
-            let state = states[gap.target] ?? NodeLogState(host: gap.target, usesKnet: false)
-            let name = wording.host(gap.target)
-            func note(_ sign: Sign, _ text: String) {
-                evidence.observations.append(Observation(sign, [gap.target], from: gap.onset, until: gap.until, text))
-            }
-            let nextLine = state.activity.from(gap.onset.time - ClockTime.resolution, by: \.time).first
-            // What corosync logs after its next start does not show that it ran meanwhile.
-            let restart = state.ends.from(gap.onset.time, by: \.time).first
-            let activity = nextLine.flatMap { line in restart.map { $0.time <= line.time } == true ? nil : line }
-            // The line before a boot shows whether the host outlived its corosync.
-            if let last = state.lastLines.from(gap.onset.time + timeouts.onset, by: \.time).first,
-                gap.manner == .logged,
-                last.time < min(gap.until.time, activity?.time ?? .max), writer.clock == writers[gap.asker]?.clock,
-                state.ends.from(gap.onset.time - timeouts.onset, by: \.time).first?.time ?? .max >= last.time
-            {
-                let text = "other programs on \(name) kept logging until its reboot (\(Citation(last).text))"
-                var outlived = Observation(.outlived, [gap.target], from: gap.onset, until: gap.until, text)
-                outlived.apply(
-                    .hostLoggedNoCrash,
-                    when: writer.hasSystemdLines,
-                    .decides([.nodePaused]),
-                    "systemd went on logging, and did not say that corosync died"
-                )
-                evidence.observations.append(outlived)
-            }
-            // A log can continue long after a capture has ended. Those later lines are no evidence about a silence in
-            // the capture.
-            if let activity, activity.time < gap.until.time + (gap.isOpen ? timeouts.pause : -ClockTime.resolution) {
-                let line = eventsOfHost[gap.target]?.from(activity.time, by: \.time).first(where: \.kind.showsActivity)
-                    .map {
-                        " (\(Citation($0).text))"
-                    }
-                note(.ranOn, "corosync on \(name) kept logging meanwhile\(line ?? "")")
-                evidence.observations[evidence.observations.count - 1].apply(
-                    .briefLossOfRunningNode,
-                    when: !gap.isOpen && gap.until.time - gap.onset.time < timeouts.token,
-                    .admits([.nodePaused]),
-                    "corosync does not log a pause that is shorter than its threshold"
-                )
-            } else if gap.isOpen, gap.manner == .logged, state.isRunning != false, writer.first <= gap.onset.time {
-                // A node that has already dropped its peer has nothing more to log about it.
-                if givenUp[Pair(gap.asker, gap.target)]?.contains(gap.target) == true {
-                    note(.ranOn, "\(name) had logged the loss of \(wording.host(gap.asker)) too")
-                    continue
-                }
-                let goesOn = writer.last > max(gap.onset.time, state.last?.time ?? 0) + timeouts.together
-                // A log that continues without any corosync line may be one that corosync does not write to.
-                guard state.last != nil || !goesOn else { continue }
-                // A node that misses messages gives up its ring, whatever is wrong with the network.
-                guard state.last?.kind != .failedToReceive else { continue }
-                // A node that made contact after its last line would have logged that, so its log was cut short.
-                guard contacts[gap.target] ?? .min <= writer.last + Episode.slack else { continue }
-                // A healthy corosync logs nothing either, so this counts only if another node has logged the loss.
-                let since = state.last.map { " after \(Citation($0).text)" } ?? ""
-                var end = Observation(
-                    .logEnds,
-                    [gap.target],
-                    from: gap.onset,
-                    until: gap.until,
-                    "\(name) logged nothing about the ring\(since)"
-                )
-                end.apply(
-                    .corosync2WaitsSilently,
-                    when: mayBeCorosync2 && roster.members.count > 2
-                        && gap.until.time - gap.onset.time < timeouts.detection + timeouts.consensus,
-                    .admits([.oneWay]),
-                    "corosync 2 logs nothing until it has given up waiting for nodes that do not hear it"
-                )
-                end.apply(.droppedAfterRetries(end, states.values, roster, .admits([.oneWay, .pairBlocked])))
-                end.apply(
-                    .systemdWouldLogACrash,
-                    when: writer.hasSystemdLines,
-                    .rulesOut([.daemonDied]),
-                    "the log has systemd's lines, and none says that corosync died"
-                )
-                // That the logs of a whole side were cut short is no less likely than that its hosts failed together.
-                let isOneOfSeveral = losses.values.contains { lost in
-                    let near = lost.filter { abs($0.onset.time - gap.onset.time) <= timeouts.together }.map(\.target)
-                    return near.contains(gap.target) && near.contains { $0 != gap.target }
-                }
-                // That the log of a whole system ends just as its node is lost is hardly chance.
-                let fallsSilentThen = writer.hasSystemdLines && writer.last >= gap.onset.time - timeouts.onset
-                end.apply(
-                    .logMayBeCutShort,
-                    when: !goesOn && !fallsSilentThen,
-                    .admits(Cause.network),
-                    "a log that merely ends may have been cut short"
-                )
-                if !isOneOfSeveral { evidence.observations.append(end) }
-                if goesOn {
-                    note(.hostAnswers, "other programs on \(name) kept logging")
-                }
-            }
-        }
-    }
-}
-
-extension LogEvent.Kind {
-    fileprivate var showsActivity: Bool {
-        switch self {
-        case .tokenLate, .tokenLost, .link, .membership, .peerLeft, .pacemaker(.peer): true
-        default: false
-        }
-    }
 }
 
 private enum Threshold {
@@ -341,6 +215,4 @@ private enum Threshold {
     static let sameTrouble = 60 * Span.second
     /// knet has probed for about this long when it logs a smaller path MTU.
     static let probing = 10 * Span.second
-    /// Several nodes log the loss of one peer within this time.
-    static let sameLoss = 2 * Span.second
 }
