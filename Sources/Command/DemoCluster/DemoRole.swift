@@ -21,7 +21,7 @@ package enum DemoRole {
     var arguments: [String] {
         switch self {
         case .node(let file): ["node", "--config", file]
-        case .bridge(let file): ["run", "--until-input-ends", "--config", file]
+        case .bridge(let file): ["bridge", "--until-input-ends", "--config", file]
         case .decoder(let file): ["decode", "-T", "ndjson", file]
         case .crossingCheck(let file, nil): ["decode", "-z", "crossing", file]
         case .crossingCheck(let file, let key?): ["decode", "-z", "crossing", "--key", key, file]

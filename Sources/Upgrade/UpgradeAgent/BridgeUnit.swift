@@ -9,7 +9,7 @@ enum BridgeUnit {
     static func text(spareAddress: InterfaceAddress?) -> String {
         let preparation = spareAddress.map { "ExecStartPre=/usr/bin/env \($0.command("replace"))\n" } ?? ""
         return EmbeddedFiles.ringbridge_bridge_service
-            .replacing(" run --config", with: " run --driven --config")
+            .replacing(" bridge --config", with: " bridge --driven --config")
             .replacing("%i", with: NodePaths.bridgeInstance)
             .replacing("\nExecStart=", with: "\n\(preparation)ExecStart=")
     }

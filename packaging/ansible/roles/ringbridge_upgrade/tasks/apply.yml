@@ -3,7 +3,7 @@
   ansible.builtin.command:
     argv: >-
       {{ [ringbridge_upgrade_program, 'upgrade', 'apply', ringbridge_upgrade_plan, '--node=' ~ inventory_hostname, '--json']
-         + (['--no-way-back'] if ringbridge_upgrade_no_way_back | bool else [])
+         + (['--past-point-of-no-return'] if ringbridge_upgrade_no_way_back | bool else [])
          + ringbridge_upgrade_flags + ringbridge_upgrade_options }}
   register: ringbridge_upgrade_run
   changed_when: >-
