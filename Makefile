@@ -21,8 +21,8 @@ ALL_SUITES := $(call suites_of,$(wildcard Tests/*/*Tests))
 # These run programs with real timers.
 TIMED_SUITES := Compatibility Interop Laboratory Program
 # These would add much to the time that plain `make test` compiles, and their parts have other suites.
-COSTLY_SUITES := ClusterServices Compat Fixtures Fuzz MonitorProgram OutageAnalysis Rehearsal RingGateway RingRelay \
-	RingbridgeTesting WiresharkPlugin
+COSTLY_SUITES := ClusterServices Compat Consumer Fixtures Fuzz MonitorProgram OutageAnalysis Rehearsal RingGateway \
+	RingRelay RingbridgeTesting WiresharkPlugin
 QUICK_SUITES := $(filter-out $(TIMED_SUITES) $(COSTLY_SUITES),$(ALL_SUITES))
 # Those of which plain `make test` leaves anything out (Tests/Core/TestSupport/TestSample.swift).
 LONG_SUITES = $(sort $(TIMED_SUITES) $(COSTLY_SUITES) \
@@ -71,7 +71,6 @@ help:
 	@echo "make test-package  build the packages, and install, upgrade and remove them (root); PROGRAM=FILE skips the build"
 	@echo "make test-reproducible  build the packages again in a fresh clone, and compare them with dist/"
 	@echo "make lint   check the formatting and imports of Swift, and Python and shell scripts"
-	@echo "make check-api  compare the libraries' API with that of the last release"
 	@echo "make fuzz   every parser and engine, for MINUTES=n in all"
 	@echo "make sanitize  tests of whole programs under the address and thread sanitisers"
 	@echo "make bench  the benchmarks"
@@ -193,10 +192,6 @@ lint:
 	swift format lint --strict --parallel --recursive Package.swift Plugins Sources Tests Benchmarks Fuzzing
 	scripts/lint
 	scripts/check-imports
-
-.PHONY: check-api
-check-api: build-tests
-	scripts/check-api .build-test/debug
 
 package:
 	@scripts/setup package

@@ -2,6 +2,11 @@
 
 import PackageDescription
 
+let modulesProduct = [
+    "WireFormat", "EngineKit", "CmanWire", "TotemWire", "CmanNode", "TotemNode", "ClusterServices", "Simulation",
+]
+let decodingProduct = ["WireFormat", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection"]
+
 let package = Package(
     name: "ringbridge",
     products: [
@@ -9,18 +14,9 @@ let package = Package(
         // For users' tests (docs/reference/swift-tests.md).
         .library(name: "RingbridgeTesting", targets: ["RingbridgeTesting"]),
         // For the package in Benchmarks.
-        .library(
-            name: "RingbridgeModules",
-            targets: [
-                "WireFormat", "EngineKit", "CmanWire", "TotemWire", "CmanNode", "TotemNode", "ClusterServices",
-                "Simulation",
-            ]
-        ),
+        .library(name: "RingbridgeModules", targets: modulesProduct),
         // For the package in Fuzzing.
-        .library(
-            name: "RingbridgeDecoding",
-            targets: ["WireFormat", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection"]
-        ),
+        .library(name: "RingbridgeDecoding", targets: decodingProduct),
     ],
     targets: [.plugin(name: "EmbedFiles", capability: .buildTool())]
 )
@@ -652,6 +648,9 @@ Part.command.tests(
     ],
     exclude: ["Released", "recorded-tool"]
 )
+Part.command.example("Consumer", modulesProduct + decodingProduct.filter { !modulesProduct.contains($0) })
+Part.command.example("HelloSpeed", modulesProduct)
+Part.command.tests("Consumer", ["Consumer", "HelloSpeed", "TestSupport"])
 Part.command.tests("Documentation")
 Part.command.tests("Fuzz", ["FuzzSupport", "TestSupport"])
 Part.command.tests(
@@ -748,6 +747,19 @@ func settings(heat: Heat = .warm) -> [SwiftSetting] {
     func executable(_ name: String, _ imports: Imports) {
         package.targets.append(
             .executableTarget(name: name, dependencies: imports, path: sources(name), swiftSettings: settings())
+        )
+    }
+
+    /// A program of Tests/Consumer, which sees only what users of the libraries see. These programs are what the
+    /// libraries promise.
+    func example(_ name: String, _ imports: [String]) {
+        package.targets.append(
+            .executableTarget(
+                name: name,
+                dependencies: imports.map { .target(name: $0) },
+                path: "Tests/Consumer/Sources/\(name)",
+                packageAccess: false
+            )
         )
     }
 

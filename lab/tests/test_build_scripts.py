@@ -137,25 +137,3 @@ class EmbeddingTests(unittest.TestCase):
     def test_what_a_literal_would_change_is_refused(self):
         for text in ("a\r\n", '"""########', "\\########(x)"):
             self.assertEqual(self.embed({"a.sh": text}), 1, text)
-
-
-class APITests(unittest.TestCase):
-    def test_only_a_change_that_users_can_see_is_a_break(self):
-        script = runpy.run_path(str(REPOSITORY / "scripts/check-api"))
-
-        def api(source):
-            with tempfile.TemporaryDirectory() as directory:
-                command = ["swiftc", "-emit-module", "-enable-testing", "-module-name", "M", "-package-name", "p", "-"]
-                subprocess.run(command, cwd=directory, input=source, text=True, check=True)
-                return script["dump"]({"M"}, [Path(directory)])
-
-        source = "public enum E { case a; public func f(_ x: Int) {}; package func g() {} }"
-        released = api(source)
-        for old, new, is_break in (
-            ("package func g", "public func h", False),
-            ("public func f", "package func f", True),
-            ("Int", "String", True),
-            ("case a", "case a, b", True),
-        ):
-            with self.subTest(new):
-                self.assertEqual(bool(script["breaks"](released, api(source.replace(old, new)))), is_break)
