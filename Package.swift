@@ -643,8 +643,8 @@ Part.command.tests(
     [
         "BridgeConfiguration", "BridgeProgram", "BridgeStandby", "BridgeStatusAPI", "CZlib", "ClusterTransport",
         "Compat", "Configuration", "EngineKit", "LinuxRuntime", "NodeProgram", "RelayConfiguration", "RelayStatusAPI",
-        "Reporting", "RingRelay", "Sides", "StatusAPI", "TestSupport", "TotemSecurity", "UpgradeDriver",
-        "UpgradeWorkstation", "WireFormat", "ringbridge", logging,
+        "Reporting", "RingRelay", "Sides", "StatusAPI", "TestSupport", "UpgradeDriver", "UpgradeWorkstation",
+        "WireFormat", "ringbridge", logging,
     ],
     exclude: ["Released", "recorded-tool"]
 )

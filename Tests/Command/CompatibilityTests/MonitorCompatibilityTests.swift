@@ -8,8 +8,7 @@ import Testing
 /// offered.
 @Suite(.slow, Lanes(2), .enabled(if: access(Monitor.curl, X_OK) == 0, "needs curl")) struct MonitorCompatibilityTests {
     private static let cases: [(Release, String)] =
-        Release.having("monitor").flatMap { release in ["bridge", "relay", "none"].map { (release, $0) } }
-        + Release.having("outputs/gateway-status.json").map { ($0, "gateway") }
+        Release.having("monitor").flatMap { release in ["bridge", "relay", "gateway", "none"].map { (release, $0) } }
 
     /// `program` answers the monitor: `bridge`, `relay`, `gateway` or `none`.
     @Test(arguments: cases)

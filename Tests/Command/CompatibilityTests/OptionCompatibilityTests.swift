@@ -32,7 +32,7 @@ import Testing
         var allValues: [String]?
     }
 
-    @Test(arguments: Release.all) func everyOneIsThere(_ release: Release) throws {
+    @Test(arguments: Release.having("outputs/commands.json")) func everyOneIsThere(_ release: Release) throws {
         let old = try JSONDecoder().decode(Description.self, from: Data(try release.bytes(of: "outputs/commands.json")))
         let text = try Program.run(["--experimental-dump-help"], in: "/").output
         let new = try JSONDecoder().decode(Description.self, from: Data(text.utf8))

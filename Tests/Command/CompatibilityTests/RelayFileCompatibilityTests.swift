@@ -10,7 +10,7 @@ import WireFormat
 
 @testable import RingRelay
 
-/// What a released relay left on a node of a real cluster, and the fields that 3a82cd2 did not have.
+/// What a released relay left on a node of a real cluster.
 @Suite(.slow) struct RelayFileCompatibilityTests {
     private static let releases = Release.having("relay/completion.json")
 

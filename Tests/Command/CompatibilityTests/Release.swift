@@ -68,7 +68,7 @@ struct Release: Sendable, CustomStringConvertible {
     func serveStatus(_ name: String, at path: String, changes: [String: Any] = [:]) throws -> StatusEndpoint {
         var status = try #require(try JSONSerialization.jsonObject(with: Data(try bytes(of: name))) as? [String: Any])
         status["time"] = StatusTime.fresh
-        if status["clock"] != nil { status["clock"] = StatusTime.freshClock }
+        status["clock"] = StatusTime.freshClock
         status.merge(changes) { _, changed in changed }
         let answer = Array(try JSONSerialization.data(withJSONObject: status))
         let endpoint = try StatusEndpoint(path: path, of: "test")

@@ -24,7 +24,6 @@ import Testing
         #expect(proxies.contains { $0.addressHolder != nil && $0.lastLoss != nil })
     }
 
-    /// Released versions call the Totem side `corosync`.
     @Test(arguments: releases) func theTotemSideHasBothNames(_ release: Release) throws {
         let document = try StatusCoding.decode(Data(try release.bytes(of: "outputs/status.json")))
         #expect(document.totem.name == "totem")
@@ -46,15 +45,15 @@ import Testing
         let old = try release.bytes(of: "outputs/status.json")
         var document = try StatusCoding.decode(Data(old))
         let endpoint = try AdminEndpoint(path: "\(folder.path)/bridge.sock")
-        let past = 1e9
-        for (time, problems, status) in [
-            (StatusTime.fresh, [], Int32(0)), (StatusTime.fresh, ["node3 is down"], 1), (past, [], 1),
+        let past = -60.0
+        for (clock, problems, status) in [
+            (StatusTime.freshClock, [], Int32(0)), (StatusTime.freshClock, ["node3 is down"], 1), (past, [], 1),
         ] {
-            (document.time, document.clock, document.problems) = (time, nil, problems)
+            (document.clock, document.problems) = (clock, problems)
             endpoint.publish(document)
             let text = try Program.run(["status", "--socket", "bridge.sock"], in: folder.path)
             #expect(text.status == status, "\(text.output)\(text.errors)")
-            #expect(text.output.contains("has done nothing for") == (time == past))
+            #expect(text.output.contains("has done nothing for") == (clock == past))
             #expect(text.output.hasPrefix("cluster \(document.cluster): "))
             let json = try Program.run(["status", "--socket", "bridge.sock", "--json"], in: folder.path)
             #expect(try JSONValue(json.output).hasShape(of: try JSONValue(try StatusCoding.encode(document))))
