@@ -142,7 +142,7 @@ public struct TextBuffer: Sendable {
     }
 
     mutating func append(hexadecimalByte byte: UInt8) {
-        withUnsafeBytes(of: byte) { append(hexadecimal: $0) }
+        write(atMost: 2) { $0.append(hexadecimalByte: byte) }
     }
 
     /// Two hexadecimal digits per byte.

@@ -262,6 +262,11 @@ struct TextWriter {
     /// `0x` and at least `width` digits.
     mutating func append(hexadecimal number: UInt64, width: Int) {
         append("0x")
+        append(hexadecimalDigits: number, width: width)
+    }
+
+    /// At least `width` digits, without a prefix.
+    mutating func append(hexadecimalDigits number: UInt64, width: Int = 1) {
         var digits = max(width, (UInt64.bitWidth - number.leadingZeroBitCount + 3) / 4)
         while digits > 0 {
             digits -= 1
@@ -269,10 +274,15 @@ struct TextWriter {
         }
     }
 
+    /// Two hexadecimal digits.
+    @inline(__always)
+    mutating func append(hexadecimalByte byte: UInt8) {
+        append(Self.hexadecimalPairs.utf8Start + 2 &* Int(byte), 2)
+    }
+
     /// Two hexadecimal digits per byte.
     mutating func append(hexadecimalOf run: UnsafeRawBufferPointer) {
         assert(2 * run.count <= room)
-        let pairs = UnsafeRawPointer(Self.hexadecimalPairs.utf8Start)
         var done = 0
         while done &+ 8 <= run.count {
             let bytes = SIMD8<UInt16>(
@@ -286,13 +296,7 @@ struct TextWriter {
             place += 16
             done &+= 8
         }
-        for byte in run[done...] {
-            UnsafeMutableRawPointer(place).storeBytes(
-                of: pairs.loadUnaligned(fromByteOffset: 2 &* Int(byte), as: UInt16.self),
-                as: UInt16.self
-            )
-            place += 2
-        }
+        for byte in run[done...] { append(hexadecimalByte: byte) }
     }
 
     // MARK: Addresses

@@ -28,6 +28,41 @@ import Testing
         }
     }
 
+    /// Every byte in every column, every length of the last row, and offsets of four and of six digits.
+    @Test(arguments: Array(0...33) + [4112, 65_553]) func anyBytesInADump(count: Int) {
+        func digits(_ number: Int, _ width: Int) -> String {
+            String(String(number + 0x1000_0000, radix: 16).suffix(width))
+        }
+        let bytes = (0..<count).map { (index: Int) in UInt8(truncatingIfNeeded: index % 257) }
+        var expected = ""
+        for start in stride(from: 0, to: count, by: 16) {
+            let row = bytes[start..<min(start + 16, count)]
+            expected += digits(start, start > 0xFFFF ? 6 : 4) + " "
+            expected += row.map { " " + digits(Int($0), 2) }.joined()
+            expected += String(repeating: "   ", count: 17 - row.count)
+            let shown: [UInt8] = row.map { $0 < 32 || $0 > 126 ? UInt8(ascii: ".") : $0 }
+            expected += String(decoding: shown, as: UTF8.self) + "\n"
+        }
+        #expect(text { text in bytes.withUnsafeBytes { HexRenderer.append($0, to: &text) } } == expected)
+    }
+
+    @Test(arguments: [
+        ("\"", "&quot;"), ("&", "&amp;"), ("<", "&lt;"), (">", "&gt;"), ("\u{FFFE}", "\u{FFFD}"),
+        ("\u{FFFF}", "\u{FFFD}"), ("\u{FF21}", "\u{FF21}"), ("'", "'"),
+    ])
+    func whatXMLWantsEscapedIsFoundInEveryPlace(character: String, escaped: String) {
+        for before in 0..<70 {
+            for behind in [0, 1, 40] {
+                let (head, tail) = (String(repeating: "a", count: before), String(repeating: "z", count: behind))
+                let written = text { text in
+                    text.append("<")
+                    text.appendAttribute { $0.append(head + character + tail) }
+                }
+                #expect(written == "<\(head)\(escaped)\(tail)")
+            }
+        }
+    }
+
     @Test(arguments: [("\"", "\\\""), ("\\", "\\\\"), ("\u{1F}", "\\u001f"), ("\0", "\\u0000"), ("→", "→")])
     func whatJSONWantsEscapedIsFoundInEveryPlace(character: String, escaped: String) {
         for before in 0..<20 {

@@ -53,34 +53,53 @@ public struct HexRenderer: PacketRenderer {
         text.append(" bytes):\n")
     }
 
-    private static func append(_ bytes: UnsafeRawBufferPointer, to text: inout TextBuffer) {
-        var start = 0
-        while start < bytes.count {
-            let end = min(start + 16, bytes.count)
-            text.append(offset: start)
-            text.append(" ")
-            for index in start..<end {
-                text.append(" ")
-                text.append(hexadecimalByte: bytes[index])
+    /// The bytes in a row.
+    private static var rowLength: Int { 16 }
+    /// The longest row: an offset of 64 bits, four columns for each byte, four spaces and the end of the line.
+    private static var rowRoom: Int { 16 + 4 * rowLength + 5 }
+
+    static func append(_ bytes: UnsafeRawBufferPointer, to text: inout TextBuffer) {
+        text.write(atMost: (bytes.count / rowLength + 1) * rowRoom) { writer in
+            var rows = writer
+            let whole = bytes.count - bytes.count % rowLength
+            for start in stride(from: 0, to: whole, by: rowLength) {
+                appendRow(bytes.loadUnaligned(fromByteOffset: start, as: SIMD16<UInt8>.self), at: start, to: &rows)
             }
-            for _ in end..<start + 16 { text.append("   ") }
-            text.append("   ")
-            for index in start..<end {
-                text.append(byte: (0x20..<0x7F).contains(bytes[index]) ? bytes[index] : UInt8(ascii: "."))
+            if whole < bytes.count {
+                var last = SIMD16<UInt8>.zero
+                for index in whole..<bytes.count { last[index - whole] = bytes[index] }
+                appendRow(last, count: bytes.count - whole, at: whole, to: &rows)
             }
-            text.append("\n")
-            start = end
+            writer = rows
         }
     }
-}
 
-extension TextBuffer {
-    /// At least four hexadecimal digits.
-    fileprivate mutating func append(offset: Int) {
-        if offset > 0xFFFF_FFFF { append(hexadecimalByte: UInt8(truncatingIfNeeded: offset >> 32)) }
-        if offset > 0xFF_FFFF { append(hexadecimalByte: UInt8(truncatingIfNeeded: offset >> 24)) }
-        if offset > 0xFFFF { append(hexadecimalByte: UInt8(truncatingIfNeeded: offset >> 16)) }
-        append(hexadecimalByte: UInt8(truncatingIfNeeded: offset >> 8))
-        append(hexadecimalByte: UInt8(truncatingIfNeeded: offset))
+    /// Appends the first `count` of `bytes` as a row.
+    @inline(always)
+    private static func appendRow(
+        _ bytes: SIMD16<UInt8>,
+        count: Int = rowLength,
+        at offset: Int,
+        to row: inout TextWriter
+    ) {
+        // The offset has at least four digits, and always whole bytes.
+        var shift = 16
+        while offset >> shift > 0 { shift += 8 }
+        while shift > 0 {
+            shift &-= 8
+            row.append(hexadecimalByte: UInt8(truncatingIfNeeded: offset &>> shift))
+        }
+        row.append(" ")
+        for index in 0..<count {
+            row.append(" ")
+            row.append(hexadecimalByte: bytes[index])
+        }
+        for _ in count..<rowLength { row.append("   ") }
+        row.append("   ")
+        let characters = bytes.replacing(with: UInt8(ascii: "."), where: bytes &- 0x20 .>= 0x7F - 0x20)
+        assert(row.room >= rowLength)
+        UnsafeMutableRawPointer(row.place).storeBytes(of: characters, as: SIMD16<UInt8>.self)
+        row.advance(count)
+        row.append("\n")
     }
 }

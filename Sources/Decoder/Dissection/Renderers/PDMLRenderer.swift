@@ -5,15 +5,16 @@ import WireFormat
 /// the reassembled, decrypted or decompressed data.
 public struct PDMLRenderer: PacketRenderer {
     private let captureFile: String
-    private var path: [StaticString] = []
+    /// The dotted name of the innermost protocol or structure.
+    private var path = TextBuffer()
     private struct Scope {
         var isProtocol = false
-        var isList = false
+        /// The name of a list; nil for any other scope.
+        var list: StaticString?
         /// The length of the path before this scope began.
         var pathCount: Int
     }
     private var opened: [Scope] = []
-    private var scratch = TextBuffer()
     private var reader = FieldReader()
 
     private static let frameKeys: [PacketKey] = [
@@ -34,9 +35,7 @@ public struct PDMLRenderer: PacketRenderer {
         text.append(
             "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<pdml version=\"0\" creator=\"ringbridge\" capture_file=\""
         )
-        var name = captureFile
-        name.withUTF8 { scratch.append(foreign: UnsafeRawBufferPointer($0)) }
-        text.append(xml: scratch.bytes)
+        text.appendAttribute { $0.append(foreign: captureFile) }
         text.append("\">\n")
     }
 
@@ -139,15 +138,13 @@ public struct PDMLRenderer: PacketRenderer {
         for key in keys {
             reader.forEachValue(of: .key(key), in: packet) { datum, style in
                 text.append("    <field name=\"")
-                text.append(key.rawValue)
+                let name = text.appended { $0.append(key.rawValue) }
                 text.append("\" showname=\"")
-                text.append(key.rawValue)
+                text.append(again: name)
                 text.append(": ")
-                scratch.removeAll()
-                scratch.append(datum, style)
-                text.append(xml: scratch.bytes)
+                let value = text.appended { $0.appendAttribute { $0.append(datum, style) } }
                 text.append("\" size=\"0\" pos=\"0\" show=\"")
-                text.append(xml: scratch.bytes)
+                text.append(again: value)
                 text.append("\"/>\n")
                 return true
             }
@@ -156,124 +153,133 @@ public struct PDMLRenderer: PacketRenderer {
     }
 
     private mutating func append(_ tree: FieldTree, _ packet: Dissection, to text: inout TextBuffer) {
-        path.removeAll(keepingCapacity: true)
+        path.removeAll()
         opened.removeAll(keepingCapacity: true)
-        for (index, node) in tree.nodes.enumerated() {
+        // Consecutive nodes are nearly always from the same run.
+        var run = (index: Int32.min, offset: 0)
+        for index in tree.nodes.indices {
+            let node = tree.nodes[index]
+            if case .end = node.kind {
+                close(to: &text)
+                continue
+            }
+            if node.run != run.index { run = (node.run, packet.offset(ofRun: Int(node.run), in: tree)) }
+            let place = ByteRange(start: run.offset + node.range.start, count: node.range.count)
             switch node.kind {
-            case .protocol:
-                opened.append(Scope(isProtocol: true, pathCount: path.count))
-                path.append(node.name)
-                indent(opened.count, &text)
-                text.append("<proto name=\"")
-                text.append(node.name)
-                text.append("\" showname=\"")
-                text.append(ProtocolTitles.title(of: node.name))
-                appendPlace(index, tree, packet, to: &text)
-                text.append(">\n")
-            case .begin(let group):
-                // The elements of a list are nested in the list's own XML element.
-                var number: Int?
-                var scope = Scope(pathCount: path.count)
-                switch group {
-                case .element(let index): number = index
-                case .list: scope.isList = true
-                case .structure: break
-                }
-                opened.append(scope)
-                indent(opened.count, &text)
-                if number == nil { path.append(node.name) }
-                text.append("<field name=\"")
-                appendPath(to: &text)
-                text.append("\" showname=\"")
-                text.append(node.name)
-                if let number {
-                    text.append(" [")
-                    text.append(number)
-                    text.append("]")
-                }
-                appendPlace(index, tree, packet, to: &text)
-                text.append(" show=\"\" value=\"\">\n")
-            case .end:
-                guard let scope = opened.popLast() else { continue }
-                path.removeLast(path.count - scope.pathCount)
-                indent(opened.count + 1, &text)
-                text.append(scope.isProtocol ? "</proto>\n" : "</field>\n")
-            case .field(let value): append(value, tree.format(ofNode: index), at: index, tree, packet, to: &text)
+            case .protocol: open(protocol: node.name, at: place, to: &text)
+            case .begin(let group): open(group, node.name, at: place, to: &text)
+            case .field(let value): append(value, ofNode: index, in: tree, at: place, to: &text)
+            case .end: break
             }
         }
     }
 
-    private mutating func append(
+    private mutating func open(protocol name: StaticString, at place: ByteRange, to text: inout TextBuffer) {
+        opened.append(Scope(isProtocol: true, pathCount: path.count))
+        extendPath(by: name)
+        text.indent(opened.count)
+        text.append("<proto name=\"")
+        text.append(name)
+        text.append("\" showname=\"")
+        text.append(ProtocolTitles.title(of: name))
+        text.append(place: place, before: ">\n")
+    }
+
+    private mutating func open(
+        _ group: FieldGroup,
+        _ name: StaticString,
+        at place: ByteRange,
+        to text: inout TextBuffer
+    ) {
+        var number: Int?
+        var scope = Scope(pathCount: path.count)
+        switch group {
+        case .element(let index): number = index
+        case .list: scope.list = name
+        case .structure: break
+        }
+        opened.append(scope)
+        // The elements of a list are nested in the list's own XML element.
+        if number == nil { extendPath(by: name) }
+        beginField(name, depth: opened.count, hasOwnName: false, to: &text)
+        if let number {
+            text.append(" [", number)
+            text.append("]")
+        }
+        text.append(place: place, before: " show=\"\" value=\"\">\n")
+    }
+
+    private mutating func close(to text: inout TextBuffer) {
+        guard let scope = opened.popLast() else { return }
+        path.truncate(to: scope.pathCount)
+        text.indent(opened.count + 1)
+        if scope.isProtocol { text.append("</proto>\n") } else { text.append("</field>\n") }
+    }
+
+    private mutating func extendPath(by name: StaticString) {
+        if path.count > 0 { path.append(".") }
+        path.append(name)
+    }
+
+    /// Appends a field's element up to the name in its `showname`. With `hasOwnName`, its name is not yet in the path.
+    @inline(always)
+    private func beginField(_ name: StaticString, depth: Int, hasOwnName: Bool, to text: inout TextBuffer) {
+        @inline(always)
+        func write(_ line: inout TextWriter) {
+            line.indent(depth)
+            line.append("<field name=\"")
+            path.withBytes { line.append(phrase: $0) }
+            if hasOwnName {
+                line.append(".")
+                line.append(name: name)
+            }
+            line.append("\" showname=\"")
+            line.append(name: name)
+        }
+        text.write(atMost: 2 * depth + path.count + 2 * name.utf8CodeUnitCount + TextWriter.markupRoom, write)
+    }
+
+    @inline(always)
+    private func append(
         _ value: FieldValue,
-        _ format: FieldFormat,
-        at index: Int,
-        _ tree: FieldTree,
-        _ packet: Dissection,
+        ofNode index: Int,
+        in tree: FieldTree,
+        at place: ByteRange,
         to text: inout TextBuffer
     ) {
         let node = tree.nodes[index]
-        indent(opened.count + 1, &text)
-        text.append("<field name=\"")
-        appendPath(to: &text)
         // An item of a list of plain values has the list's own name.
-        if opened.last?.isList != true || path.last?.isEqual(to: node.name) != true {
-            text.append(".")
-            text.append(node.name)
-        }
-        text.append("\" showname=\"")
-        text.append(node.name)
-        text.append(": ")
-        scratch.removeAll()
+        let isItem = opened.last?.list?.isEqual(to: node.name) == true
+        beginField(node.name, depth: opened.count + 1, hasOwnName: !isItem, to: &text)
         if node.isTakenApart {
-            scratch.append(node.range.count)
-            scratch.append(" bytes")
+            text.append(": ", place.count)
+            text.append(" bytes")
+            return text.append(place: place, before: " show=\"\" value=\"\"/>\n")
+        }
+        if case .unsigned(let number) = value, node.format == FieldTree.FormatNumber.decimal {
+            // Most fields are plain numbers, which need no escapes.
+            text.append(": ", number)
+            text.append(place: place, before: " show=\"")
+            text.append(number)
         } else {
-            scratch.append(described: value, format, tree, index)
-        }
-        text.append(xml: scratch.bytes)
-        text.append("\"")
-        appendSizeAndPosition(index, tree, packet, to: &text)
-        text.append(" show=\"")
-        scratch.removeAll()
-        if !node.isTakenApart {
-            FieldReader.withDatum(value, format, tree, index) {
-                scratch.append($0, FieldReader.Style(format: format, width: node.range.count))
+            let format = tree.format(ofNode: index)
+            text.append(": ")
+            text.appendAttribute { $0.append(described: value, format, tree, index) }
+            text.append(place: place, before: " show=\"")
+            text.appendAttribute { text in
+                FieldReader.withDatum(value, format, tree, index) {
+                    text.append($0, FieldReader.Style(format: format, width: place.count))
+                }
             }
         }
-        text.append(xml: scratch.bytes)
-        text.append("\" value=\"")
-        if !node.isTakenApart {
-            tree.withBytes(ofNode: index) {
-                text.append(hexadecimal: UnsafeRawBufferPointer(rebasing: $0[node.range.range]))
+        tree.withBytes(ofNode: index) { run in
+            let bytes = UnsafeRawBufferPointer(rebasing: run[node.range.range])
+            text.write(atMost: 2 * bytes.count + TextWriter.markupRoom) {
+                $0.append("\" value=\"")
+                $0.append(hexadecimalOf: bytes)
+                $0.append("\"/>\n")
             }
         }
-        text.append("\"/>\n")
-    }
-
-    private func appendPath(to text: inout TextBuffer) {
-        for (index, part) in path.enumerated() {
-            if index > 0 { text.append(".") }
-            text.append(part)
-        }
-    }
-
-    private func appendPlace(_ index: Int, _ tree: FieldTree, _ packet: Dissection, to text: inout TextBuffer) {
-        text.append("\"")
-        appendSizeAndPosition(index, tree, packet, to: &text)
-    }
-
-    private func appendSizeAndPosition(_ index: Int, _ tree: FieldTree, _ packet: Dissection, to text: inout TextBuffer)
-    {
-        let range = tree.nodes[index].range
-        text.append(" size=\"")
-        text.append(range.count)
-        text.append("\" pos=\"")
-        text.append(packet.offset(ofRun: tree.runIndex(ofNode: index), in: tree) + range.start)
-        text.append("\"")
-    }
-
-    private func indent(_ depth: Int, _ text: inout TextBuffer) {
-        for _ in 0..<depth { text.append("  ") }
     }
 }
 
@@ -290,16 +296,85 @@ extension Dissection {
     }
 }
 
+extension TextWriter {
+    /// Enough for the constant text that one write adds to an element.
+    fileprivate static var markupRoom: Int { 32 }
+
+    @inline(always)
+    fileprivate mutating func indent(_ depth: Int) {
+        for _ in 0..<depth { append("  ") }
+    }
+}
+
 extension TextBuffer {
     /// Appends a hexadecimal number without a prefix.
     fileprivate mutating func append(digits number: Int) {
-        append(String(number, radix: 16))
+        write(atMost: TextWriter.Limit.number) {
+            if number < 0 { $0.append("-") }
+            $0.append(hexadecimalDigits: UInt64(number.magnitude))
+        }
     }
 
-    /// Text for an attribute in quotation marks. `text` is UTF-8 without control characters.
-    mutating func append(xml text: ArraySlice<UInt8>) {
-        for index in text.indices {
-            let byte = text[index]
+    @inline(always)
+    fileprivate mutating func indent(_ depth: Int) {
+        write(atMost: 2 * depth) { $0.indent(depth) }
+    }
+
+    /// Closes an attribute, and appends those for the size and the position, followed by `rest`.
+    @inline(always)
+    fileprivate mutating func append(place: ByteRange, before rest: StaticString) {
+        @inline(always)
+        func write(_ line: inout TextWriter) {
+            line.append("\" size=\"")
+            line.append(place.count)
+            line.append("\" pos=\"")
+            line.append(place.start)
+            line.append("\"")
+            line.append(rest)
+        }
+        self.write(atMost: 2 * TextWriter.Limit.number + TextWriter.markupRoom + rest.utf8CodeUnitCount, write)
+    }
+
+    /// The range of what `build` appends.
+    @inline(always)
+    fileprivate mutating func appended(_ build: (inout TextBuffer) -> Void) -> Range<Int> {
+        let start = count
+        build(&self)
+        return start..<count
+    }
+
+    /// Appends a copy of a part of the text itself.
+    fileprivate mutating func append(again part: Range<Int>) {
+        let distance = count - part.lowerBound
+        write(atMost: part.count) { $0.append($0.place - distance, part.count) }
+    }
+
+    /// Escapes what `build` appends, for an attribute in quotation marks. It must be UTF-8 without control characters.
+    @inline(always)
+    mutating func appendAttribute(_ build: (inout TextBuffer) -> Void) {
+        let part = appended(build)
+        var isPlain = true
+        withBytes { isPlain = Self.isPlainXML(UnsafeRawBufferPointer(rebasing: $0[part])) }
+        if !isPlain { escapeXML(from: part.lowerBound) }
+    }
+
+    /// Whether `escapeXML` would certainly change nothing. Without branches, the compiler tests many bytes at once.
+    private static func isPlainXML(_ text: UnsafeRawBufferPointer) -> Bool {
+        var found: UInt8 = 0
+        for byte in text {
+            // The quotation mark and the ampersand differ in one bit, and so do the angle brackets.
+            found |= byte | 4 == UInt8(ascii: "&") ? 1 : 0
+            found |= byte | 2 == UInt8(ascii: ">") ? 1 : 0
+            found |= byte == 0xEF ? 1 : 0
+        }
+        return found == 0
+    }
+
+    @inline(never)
+    private mutating func escapeXML(from start: Int) {
+        let text = Array(bytes[start...])
+        truncate(to: start)
+        for (index, byte) in text.enumerated() {
             switch byte {
             case UInt8(ascii: "&"): append("&amp;")
             case UInt8(ascii: "<"): append("&lt;")
@@ -307,7 +382,7 @@ extension TextBuffer {
             case UInt8(ascii: "\""): append("&quot;")
             // XML forbids U+FFFE and U+FFFF (section 2.2 of its specification), so they become U+FFFD.
             case 0xBE, 0xBF:
-                let isNoCharacter = index - text.startIndex >= 2 && text[index - 2] == 0xEF && text[index - 1] == 0xBF
+                let isNoCharacter = index >= 2 && text[index - 2] == 0xEF && text[index - 1] == 0xBF
                 append(byte: isNoCharacter ? 0xBD : byte)
             default: append(byte: byte)
             }

@@ -1,33 +1,35 @@
 /// The names of protocols in headings.
 enum ProtocolTitles {
+    /// A list, because a `switch` would make a `String` of the name for every heading.
+    private static let titles: [(name: StaticString, title: StaticString)] = [
+        ("eth", "Ethernet II"),
+        ("vlan", "802.1Q Virtual LAN"),
+        ("sll", "Linux cooked capture"),
+        ("ip", "Internet Protocol Version 4"),
+        ("ipv6", "Internet Protocol Version 6"),
+        ("udp", "User Datagram Protocol"),
+        ("tcp", "Transmission Control Protocol"),
+        ("sctp", "Stream Control Transmission Protocol"),
+        ("cman", "Cluster manager (cman)"),
+        ("dlm", "Distributed lock manager"),
+        ("knet", "Kronosnet"),
+        ("totem", "Totem single ring protocol"),
+        ("totempg", "Totem process groups"),
+        ("sync", "Synchronisation of services"),
+        ("cpg", "Closed process groups"),
+        ("votequorum", "Votes and quorum"),
+        ("cfg", "Configuration service"),
+        ("cmap", "Configuration map"),
+        ("pacemaker", "Pacemaker"),
+        ("qdevice", "Corosync quorum device"),
+        ("relay", "Ringbridge relay"),
+        ("standby", "Ringbridge standby"),
+        ("groupd1", "groupd of RHEL 5"),
+        ("data", "Data"),
+    ]
+
     /// The title of the protocol `name`; the name itself where there is no other.
     static func title(of name: StaticString) -> StaticString {
-        switch name.description {
-        case "eth": "Ethernet II"
-        case "vlan": "802.1Q Virtual LAN"
-        case "sll": "Linux cooked capture"
-        case "ip": "Internet Protocol Version 4"
-        case "ipv6": "Internet Protocol Version 6"
-        case "udp": "User Datagram Protocol"
-        case "tcp": "Transmission Control Protocol"
-        case "sctp": "Stream Control Transmission Protocol"
-        case "cman": "Cluster manager (cman)"
-        case "dlm": "Distributed lock manager"
-        case "knet": "Kronosnet"
-        case "totem": "Totem single ring protocol"
-        case "totempg": "Totem process groups"
-        case "sync": "Synchronisation of services"
-        case "cpg": "Closed process groups"
-        case "votequorum": "Votes and quorum"
-        case "cfg": "Configuration service"
-        case "cmap": "Configuration map"
-        case "pacemaker": "Pacemaker"
-        case "qdevice": "Corosync quorum device"
-        case "relay": "Ringbridge relay"
-        case "standby": "Ringbridge standby"
-        case "groupd1": "groupd of RHEL 5"
-        case "data": "Data"
-        default: name
-        }
+        titles.first { $0.name.isEqual(to: name) }?.title ?? name
     }
 }
