@@ -44,8 +44,13 @@ struct RehearseCommand: ParsableCommand {
     )
     var first: String?
 
-    @Option(help: ArgumentHelp("The number of simulation runs, each with different faults.", valueName: "count"))
-    var seeds = 4
+    @Option(
+        help: ArgumentHelp(
+            "The number of simulation runs, each with different faults; by default 4, or a sample above 8 nodes.",
+            valueName: "count"
+        )
+    )
+    var seeds: Int?
 
     @Option(help: ArgumentHelp("Repeat only the run with this seed.", valueName: "number"))
     var seed: UInt64?
@@ -62,7 +67,7 @@ struct RehearseCommand: ParsableCommand {
     func validate() throws {
         try UpgradeFiles.validate(old: old, new: new, config: config, forRelay: [pacemaker.cib, first, corosync.given])
         if let page { try PageFile.check(page) }
-        guard (0...10_000).contains(seeds) else {
+        if let seeds, !(0...10_000).contains(seeds) {
             throw ValidationError("--seeds \(seeds): give a number from 0 to 10000")
         }
     }
@@ -81,11 +86,13 @@ struct RehearseCommand: ParsableCommand {
             } else {
                 try UpgradeRehearsal(bridge: try BridgeSettings(contentsOf: config ?? ""))
             }
-        let report = rehearsal.run(seeds: seed.map { [$0] } ?? (0..<seeds).map { UInt64($0 + 1) }, command: command) {
-            done,
-            count in
-            Self.showProgress(done, of: count)
-        }
+        let chosen: [UInt64]? = seed.map { [$0] } ?? seeds.map { (0..<$0).map { UInt64($0 + 1) } }
+        let report =
+            if let chosen {
+                rehearsal.run(seeds: chosen, command: command) { Self.showProgress($0, of: $1) }
+            } else {
+                rehearsal.run(command: command) { Self.showProgress($0, of: $1) }
+            }
         if let page { try PageFile.write(report.page, to: page) }
         print(json ? try report.json() : report.text, terminator: "")
         throw ExitCode(report.hasPassed ? 0 : 1)

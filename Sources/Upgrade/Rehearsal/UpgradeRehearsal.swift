@@ -25,7 +25,22 @@ public struct UpgradeRehearsal: Sendable {
     /// The seed of the runs without faults.
     private static let quietSeed: UInt64 = 0
 
-    /// Runs the rehearsal.
+    /// Runs the rehearsal with the usual seeds, or for a large cluster with a sample of their faults, which the report
+    /// names. The parameters are those of `run(seeds:command:progress:)`.
+    public func run(command: String, progress: @escaping @Sendable (Int, Int) -> Void) -> RehearsalReport {
+        run(FaultSample(plan), command: command, progress: progress)
+    }
+
+    func run(_ sample: FaultSample?, command: String, progress: @escaping @Sendable (Int, Int) -> Void)
+        -> RehearsalReport
+    {
+        let seeds = (1...(sample?.seedCount ?? FaultSample.usualSeedCount)).map { UInt64($0) }
+        var report = run(seeds: seeds, at: sample?.steps ?? Array(plan.steps.indices), command, progress)
+        if cluster != nil { report.sample = sample }
+        return report
+    }
+
+    /// Runs the rehearsal with faults at every step.
     /// - Parameters:
     ///   - seeds: each gives one upgrade and one rollback, with different faults.
     ///   - command: the command that repeats the rehearsal, for the report.
@@ -33,6 +48,15 @@ public struct UpgradeRehearsal: Sendable {
     public func run(seeds: [UInt64], command: String, progress: @escaping @Sendable (Int, Int) -> Void)
         -> RehearsalReport
     {
+        run(seeds: seeds, at: Array(plan.steps.indices), command, progress)
+    }
+
+    private func run(
+        seeds: [UInt64],
+        at steps: [Int],
+        _ command: String,
+        _ progress: @escaping @Sendable (Int, Int) -> Void
+    ) -> RehearsalReport {
         var report = RehearsalReport(
             plan: plan,
             instructions: instructions,
@@ -52,7 +76,7 @@ public struct UpgradeRehearsal: Sendable {
             let job = jobs[index]
             let hosts = cluster(UpgradeRun.upgraded(plan, before: job.direction), job.seed)
             let start = hosts.network.now
-            var run = UpgradeRun(plan, hosts, job.direction, seed: job.seed, hasFaults: job.hasFaults)
+            var run = UpgradeRun(plan, hosts, job.direction, seed: job.seed, faultySteps: job.hasFaults ? steps : [])
             run.perform()
             let seconds = (hosts.network.now - start).milliseconds / 1000
             let done = results.withLock { results in
@@ -62,7 +86,8 @@ public struct UpgradeRehearsal: Sendable {
             progress(done, jobs.count)
         }
         let done = results.withLock { results in jobs.indices.compactMap { results[$0] } }
-        report.findings += Diagnosis(plan: plan, timing: timing).findings(of: done.flatMap(\.run.violations))
+        let diagnosis = Diagnosis(plan: plan, timing: timing, skipsSteps: steps.count < plan.steps.count)
+        report.findings += diagnosis.findings(of: done.flatMap(\.run.violations))
         if plan.hasQuorumDevice { report.findings.append(Self.deviceWarning) }
         report.outcomes = Self.outcomes(of: done.map(\.run))
         report.virtualSeconds = Int(done.reduce(0) { $0 + $1.seconds })

@@ -6,6 +6,8 @@ import UpgradeModel
 struct Diagnosis {
     let plan: UpgradeSchedule
     let timing: RingTiming
+    /// Whether the runs with faults spared some steps. `--seed` spares none, so it would not repeat such a run.
+    let skipsSteps: Bool
 
     /// A finding for each kind of violation, and for the problems that the plan shows without a run; worst first. A
     /// repeated violation is reported once, for its first step.
@@ -55,7 +57,7 @@ struct Diagnosis {
         finding.step = violation.place.step.map { $0 + 1 }
         finding.isRollback = violation.place.direction == .back
         finding.node = violation.place.step.map { plan.nodes[plan.steps[$0].node].name }
-        finding.repetition = violation.seed.map { "--seed \($0)" } ?? "--seeds 0"
+        finding.repetition = violation.seed.map { skipsSteps ? "" : "--seed \($0)" } ?? "--seeds 0"
         finding.finding.details = ["seen \(when(violation)): \(violation.detail)"]
         let steps = Set(violations.compactMap(\.place.step)).subtracting([violation.place.step ?? -1]).sorted()
         if !steps.isEmpty {

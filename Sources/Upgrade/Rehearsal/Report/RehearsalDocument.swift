@@ -47,6 +47,8 @@ private struct RehearsalDocument: Encodable {
     var findings: [Finding]
     var outcomes: [Outcome]
     var seeds: [UInt64]
+    /// The steps that got faults, from 1; nil unless the size of the cluster has reduced the faults.
+    var sampledSteps: [Int]?
     var virtualSeconds: Int
     var command: String
 }
@@ -95,6 +97,7 @@ extension RehearsalReport {
                 )
             },
             seeds: seeds,
+            sampledSteps: sample?.steps.map { $0 + 1 },
             virtualSeconds: virtualSeconds,
             command: command
         )

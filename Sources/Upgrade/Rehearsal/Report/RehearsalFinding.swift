@@ -10,7 +10,7 @@ public struct RehearsalFinding: Sendable, Hashable {
     public var isRollback = false
     /// The affected node.
     public var node: String?
-    /// The option that reproduces the finding; nil if none is needed.
+    /// The options that reproduce the finding, which may be none; nil if it needs no run.
     public var repetition: String?
 
     init(_ severity: Finding.Severity, about subject: String = "", _ summary: String, cause: String, remedy: String) {

@@ -54,10 +54,11 @@ struct RehearsalPage {
 
                 """
         }
+        let sample = report.sample.map { "\n<p>\(marked($0.text(plan)))</p>" } ?? ""
         return """
             <section id="findings" class="findings">
             <h2>Findings</h2>
-            <p class="fine\(report.hasPassed ? "" : " bad")">\(html(report.result))</p>
+            <p class="fine\(report.hasPassed ? "" : " bad")">\(html(report.result))</p>\(sample)
             <ol>
             \(items.joined())</ol>
             </section>
@@ -107,6 +108,7 @@ struct RehearsalPage {
         guard !outcomes.isEmpty else { return "–" }
         let broken = outcomes.reduce(0) { $0 + $1.broken }
         let count = outcomes.reduce(0) { $0 + ($1.fault == nil ? 0 : $1.count) }
+        if broken == 0, report.sample?.steps.contains(step) == false { return "not sampled" }
         return broken == 0 ? count == 0 ? "passed" : "\(count) passed" : "<b class=\"bad\">\(broken) failed</b>"
     }
 

@@ -29,6 +29,8 @@ public struct RehearsalReport: Sendable {
     public var virtualSeconds: Int
     /// The command that repeats the rehearsal, without seeds.
     public var command: String
+    /// Nil unless the size of the cluster has reduced the faults.
+    var sample: FaultSample?
 
     /// Whether there is no critical finding.
     public var hasPassed: Bool { !findings.contains { $0.finding.severity == .critical } }
@@ -37,7 +39,9 @@ public struct RehearsalReport: Sendable {
     var faultCount: Int { outcomes.reduce(0) { $0 + ($1.fault == nil ? 0 : $1.count) } }
 
     /// The command that reproduces `finding`.
-    func repetition(of finding: RehearsalFinding) -> String? { finding.repetition.map { "\(command) \($0)" } }
+    func repetition(of finding: RehearsalFinding) -> String? {
+        finding.repetition.map { $0.isEmpty ? command : "\(command) \($0)" }
+    }
 
     /// The verdict in one line.
     public var result: String {

@@ -6,10 +6,10 @@ import UpgradeModel
 extension RehearsalReport {
     /// The plan as a table, the findings, and the result.
     public var text: String {
-        let rest =
-            (plan.steps.isEmpty ? [] : [""] + firstInstructions + [""]) + findings.flatMap { text(of: $0) + [""] } + [
-                result
-            ]
+        var rest = plan.steps.isEmpty ? [] : [""] + firstInstructions + [""]
+        rest += findings.flatMap { text(of: $0) + [""] }
+        if let sample { rest.append(sample.text(plan)) }
+        rest.append(result)
         return ([title.visible, ""] + (plan.steps.isEmpty ? [] : table) + rest.map(\.visible)).joined(separator: "\n")
             + "\n"
     }

@@ -9,8 +9,8 @@ struct UpgradeRun {
     let cluster: any RehearsedCluster
     let direction: Episode.Direction
     let seed: UInt64
-    /// Whether faults are injected.
-    let hasFaults: Bool
+    /// The steps at which faults are injected.
+    let faultySteps: [Int]
 
     /// The result of a run.
     struct Record: Sendable {
@@ -33,13 +33,13 @@ struct UpgradeRun {
         _ cluster: any RehearsedCluster,
         _ direction: Episode.Direction,
         seed: UInt64,
-        hasFaults: Bool
+        faultySteps: [Int]
     ) {
         self.plan = plan
         self.cluster = cluster
         self.direction = direction
         self.seed = seed
-        self.hasFaults = hasFaults
+        self.faultySteps = faultySteps
         random = RandomSource(seed: seed)
         place = Episode(direction: direction)
     }
@@ -49,6 +49,7 @@ struct UpgradeRun {
         direction == .upgrade ? [] : Set(plan.steps.dropLast().map(\.node))
     }
 
+    private var hasFaults: Bool { !faultySteps.isEmpty }
     private var nodes: Range<Int> { plan.nodes.indices }
     private var running: [Int] { nodes.filter(cluster.isRunning) }
 
@@ -81,7 +82,7 @@ struct UpgradeRun {
         pass(cluster.timeouts.move)
         checkQuorum(of: running)
         checkMembers()
-        if hasFaults, nodes.count > 2 {
+        if faultySteps.contains(step), nodes.count > 2 {
             for fault in [InjectedFault.freeze, .partition].shuffled(using: &random) {
                 guard inject(fault, step, isAway: true) else { return false }
             }
@@ -91,7 +92,7 @@ struct UpgradeRun {
         cluster.start(node)
         disturbed = [node]
         guard waitForConvergence() else { return false }
-        if hasFaults {
+        if faultySteps.contains(step) {
             // Only an upgraded node has a relay.
             let isBesideGateway = plan.kind == .bridge || cluster.hasNewSoftware(node)
             for fault in InjectedFault.allCases.shuffled(using: &random) {
