@@ -45,7 +45,7 @@ NEEDS_MATCH := 2>&1 | awk '{ print; fflush() } /Test run with 0 tests/ { none = 
 RUN_TESTS = env RINGBRIDGE_SAMPLE=$(SAMPLE) $(RUN_SUITES) --scratch-path .build-test
 
 .PHONY: help setup-interop build build-tests demo check test test-long test-interop test-all fuzz sanitize lint package \
-	test-package test-reproducible bench bench-decode clean
+	test-package test-reproducible bench bench-commands clean
 # Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
 # their timers.
 .NOTPARALLEL:
@@ -74,7 +74,7 @@ help:
 	@echo "make fuzz   every parser and engine, for MINUTES=n in all"
 	@echo "make sanitize  tests of whole programs under the address and thread sanitisers"
 	@echo "make bench  the benchmarks"
-	@echo "make bench-decode  the decoder against tshark and tcpdump"
+	@echo "make bench-commands  every offline command and output format, beside tshark"
 
 build:
 	@scripts/setup build
@@ -225,8 +225,8 @@ bench:
 	RINGBRIDGE_INTERNALS=1 swift run $(RELEASE) --package-path Benchmarks Benchmarks
 	scripts/test-consumer --speed
 
-bench-decode: build
-	scripts/bench-decode
+bench-commands: build
+	scripts/bench-commands
 
 clean:
 	swift package clean

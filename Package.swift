@@ -396,7 +396,6 @@ Part.decoder.module(
 Part.decoder.module(
     "WiresharkPlugin",
     ["CmanWire", "Dissection", "TotemWire", "WireFormat"],
-    heat: .cold,
     embedsFiles: true
 )
 
