@@ -134,7 +134,7 @@ final class NodeObserver {
         case .relay(let relay):
             report.observed = relay.observed ?? report.observed
             problems = zip(relay.problemKinds ?? [], relay.problems).map(Problem.init)
-            let isBypassed = relay.progress == .aside && relay.unrecorded?.isEmpty != false
+            let isBypassed = relay.progress == .aside && relay.unrecorded.isEmpty
             report.relay = NodeReport.Relay(isBypassed: isBypassed, isCommitted: relay.completion == .committed)
         }
         report.relayProblems = problems.filter { $0.kind == .relay || $0.kind == .guard }.map { Obstacle($0) }
