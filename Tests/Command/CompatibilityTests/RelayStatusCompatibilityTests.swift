@@ -1,3 +1,4 @@
+import ClusterTransport
 import EngineKit
 import Foundation
 import LinuxRuntime
