@@ -22,12 +22,14 @@ from lab.harness import REPOSITORY
 from lab.old_python import WithPython2, WithPython3
 
 SCRIPTS = REPOSITORY / "Sources/Upgrade/UpgradeWorkstation/Systems/Scripts"
-MODULES = ("node_text", "path_kinds", "old_files", "file_rules", "file_index", "file_delivery", "file_copy")
+_COPYING = ("file_rules", "file_acls", "file_index", "file_delivery", "file_copy")
+MODULES = ("node_text", "path_kinds", "old_files", *_COPYING)
 ENTRY = 'for top in var opt; do mount --bind "$0/$top" /$top || exit; done; exec "$@"'
 DATA, QUEUE, PROGRAM = "/var/lib/till", "/var/spool/till", "/opt/till"
 LEDGER = f"{DATA}/ledger"
 REQUEST = ("name=service:till", f"tree={DATA}", f"tree={PROGRAM}", f"tree={QUEUE}", f"queue={QUEUE}")
 NAMES = ("a", "b", "c d", "%20", "e\n", "-é", os.fsdecode(b"\xff"), "\\101")
+ACTIONS = ("write", "write", "write", "patch", "mode", "owner", "acl", "acl", "remove", "directory", "link", "rename")
 MIB = 1 << 20
 
 
@@ -75,7 +77,9 @@ class Node:
             status = path.lstat()
             content = os.readlink(path) if path.is_symlink() else path.is_file() and path.read_bytes()
             modified = isinstance(content, bytes) and int(status.st_mtime)
-            found[str(path.relative_to(self.root))] = (status.st_mode, status.st_uid, modified, content)
+            names = sorted(os.listxattr(path, follow_symlinks=False))
+            acls = [(name, os.getxattr(path, name)) for name in names if "posix_acl" in name]
+            found[str(path.relative_to(self.root))] = (status.st_mode, status.st_uid, acls, modified, content)
         return found
 
     def kept(self) -> set[bytes]:
@@ -118,7 +122,7 @@ class Till(threading.Thread):
         path = self.node.path(choice((DATA, QUEUE, PROGRAM)))
         while (path := path / choice(NAMES)).is_dir() and not path.is_symlink() and self.random.random() < 0.7:
             pass
-        action = choice(("write", "write", "write", "patch", "mode", "owner", "remove", "directory", "link", "rename"))
+        action = choice(ACTIONS)
         is_file = path.is_file() and not path.is_symlink()
         if action == "patch" and is_file:
             with path.open("r+b") as file:
@@ -129,6 +133,9 @@ class Till(threading.Thread):
             path.chmod(choice((0o600, 0o755, 0o664)))
         elif action == "owner" and is_file:
             os.chown(path, choice((0, 1, 54321)), 0)
+        elif action == "acl" and (path := choice((path, path.parent))).exists() and not path.is_symlink():
+            rules = ["-b", "-muser:daemon:rw", "-mgroup:54321:r,mask::x"] + ["-mdefault:user:bin:rx"] * path.is_dir()
+            subprocess.run(["setfacl", choice(rules), path], check=True)
         elif action == "rename" and is_file:
             path.rename(path.with_name("rotated"))
         else:
@@ -154,6 +161,14 @@ class LocalFileTests(WithPython3):
             old.put(path, content)
         new.prepare(old)
         return old, new
+
+    def test_an_acl_arrives_under_any_name_and_goes_again(self) -> None:
+        old, new = self.pair({f"{DATA}/{name}/{name}": "1" for name in NAMES})
+        old.path(f"{DATA}/a").chmod(0o3770)
+        for giver, receiver, rule in ((old, new, "-muser:daemon:rwx,default:group:bin:r"), (new, old, "-b")):
+            subprocess.run(["setfacl", "--recursive", rule, giver.path(DATA)], check=True)
+            carry(giver, receiver, "last=yes")
+            self.assertEqual(receiver.state(), giver.state())
 
     def test_each_move_brings_the_files_as_the_stop_left_them(self) -> None:
         for seed in range(2):

@@ -20,8 +20,9 @@ enum RecordProgram {
             ]
         case .fileCopy:
             Self.oldFiles.modules + [
-                "file_rules", EmbeddedFiles.file_rules_py, "file_index", EmbeddedFiles.file_index_py,
-                "file_delivery", EmbeddedFiles.file_delivery_py, "file_copy", EmbeddedFiles.file_copy_py,
+                "file_rules", EmbeddedFiles.file_rules_py, "file_acls", EmbeddedFiles.file_acls_py,
+                "file_index", EmbeddedFiles.file_index_py, "file_delivery", EmbeddedFiles.file_delivery_py,
+                "file_copy", EmbeddedFiles.file_copy_py,
             ]
         case .archive:
             common + [

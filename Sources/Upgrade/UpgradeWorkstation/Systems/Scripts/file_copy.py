@@ -32,10 +32,10 @@ NAME_LIMIT = 1000
 
 
 def status_of(entry):
-    # type: (Entry) -> tuple[int, str, str, int]
+    # type: (Entry) -> tuple[int, str, str, int, str]
     """No file arrives with root's privileges, so those bits do not count."""
     ignored = entry.kind in REGULAR and stat.S_ISUID | stat.S_ISGID or 0
-    return (entry.mode & ~ignored, entry.user, entry.group, entry.modified)
+    return (entry.mode & ~ignored, entry.user, entry.group, entry.modified, entry.acl)
 
 
 class Dispatch:

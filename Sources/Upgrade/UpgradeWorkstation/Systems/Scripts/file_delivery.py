@@ -9,6 +9,7 @@ import shutil
 import stat
 import time
 
+from file_acls import require_accounts, require_setfacl, write_acls
 from file_index import BLOCK, DIGEST_LENGTH, SERVING, STATE, checksum, flush, make_private, next_entry, open_file
 from file_rules import ABSENT, DIRECTORY, LINK, MOUNT, REGULAR, Entry, is_below
 from node_text import decode, encode, ordered, read
@@ -118,6 +119,7 @@ class Delivery:
             entries.append(entry)
             entry = next_entry(source)
         entries = self.without_busy(entries)
+        self.check_acls(entries)
         if index.is_last:
             self.commit(entries)
             self.discard_drafts()
@@ -141,8 +143,17 @@ class Delivery:
         for each in entries:
             self.check(each.path)
             each.stamp, each.is_adapted = "", False
+        self.check_acls(entries)
         self.commit(self.without_busy(entries))
         self.discard_drafts()
+
+    def check_acls(self, entries):
+        # type: (list[Entry]) -> None
+        guarded = [entry for entry in entries if entry.acl]
+        if guarded:
+            require_setfacl()
+        for entry in guarded:
+            require_accounts(entry)
 
     def without_busy(self, entries):
         # type: (list[Entry]) -> list[Entry]
@@ -199,6 +210,13 @@ class Delivery:
         index = self.index
         index.state = SERVING
         index.save()
+        # A new directory inherits the default ACL of any that is above it.
+        guarded = [
+            entry
+            for entry in entries
+            if entry.kind in REGULAR + (DIRECTORY,)
+            and (entry.acl or [above for above in ancestors(entry.path) if index[above].acl])
+        ]
         for entry in entries[::-1]:
             if not entry.has_content_of(index[entry.path]):
                 self.set_aside(entry.path, entry.kind != ABSENT)
@@ -209,6 +227,10 @@ class Delivery:
                 index.entries[entry.path] = entry
             else:
                 index.entries.pop(entry.path, None)
+        if guarded:
+            write_acls(guarded, index.path + ".acl")
+        for entry in guarded:
+            set_status(entry.path, entry)
         for directory in self.touched:
             if os.path.isdir(directory):
                 flush(directory)

@@ -10,6 +10,7 @@ import stat
 import sys
 import time
 
+from file_acls import read_acls
 from file_rules import ABSENT, CODE, DIRECTORY, FILE, LINK, MOUNT, PROGRAM, REGULAR, Entry, is_below
 from node_text import decode, digest, encode, hashing, names_in, read
 from old_files import foreign_mounts, loose_mounts, owner
@@ -43,7 +44,7 @@ def checksum(data):
 
 def as_line(entry):
     # type: (Entry) -> bytes
-    texts = [entry.path, entry.kind, entry.user, entry.group, entry.content, entry.stamp]
+    texts = [entry.path, entry.kind, entry.user, entry.group, entry.content, entry.stamp, entry.acl]
     numbers = [entry.mode, entry.uid, entry.gid, entry.modified, entry.size, entry.is_adapted, entry.has_changed]
     words = [text.replace("%", "%25").replace(" ", "%20").replace("\n", "%0a") for text in texts]
     return bytes_of(" ".join(words + ["%d" % number for number in numbers]) + "\n")
@@ -72,13 +73,13 @@ def next_entry(lines):
     if line == "\n":
         return None
     words = line.split(" ")
-    if len(words) != 13 or not line.endswith("\n"):
+    if len(words) != 14 or not line.endswith("\n"):
         raise ValueError("the list of files is incomplete")
-    texts = [word.replace("%0a", "\n").replace("%20", " ").replace("%25", "%") for word in words[:6]]
+    texts = [word.replace("%0a", "\n").replace("%20", " ").replace("%25", "%") for word in words[:7]]
     entry = Entry(texts[0], texts[1])
-    entry.user, entry.group, entry.content, entry.stamp = texts[2:]
-    entry.mode, entry.uid, entry.gid, entry.modified, entry.size = [int(word) for word in words[6:11]]
-    entry.is_adapted, entry.has_changed = [bool(int(word)) for word in words[11:]]
+    entry.user, entry.group, entry.content, entry.stamp, entry.acl = texts[2:]
+    entry.mode, entry.uid, entry.gid, entry.modified, entry.size = [int(word) for word in words[7:12]]
+    entry.is_adapted, entry.has_changed = [bool(int(word)) for word in words[12:]]
     return entry
 
 
@@ -202,6 +203,10 @@ class Index:
                 found[path] = Entry(path)
                 self.judge(found[path], is_giver)
                 found[path].has_changed = found[path].has_changed and (since is None or self.is_last)
+        guarded = [entry.path for entry in found.values() if entry.kind in REGULAR + (DIRECTORY,)]
+        acls = read_acls(guarded, self.path + ".acl", self.is_last)
+        for path in guarded:
+            found[path].acl = acls.get(path, "")
         self.entries = found
         self.is_first = False
 

@@ -21,6 +21,8 @@ class Entry:
         self.kind = kind
         self.mode = self.uid = self.gid = self.modified = self.size = 0
         self.user = self.group = ""
+        # The lines of getfacl; empty if the mode says it all.
+        self.acl = ""
         # The checksums of a file's blocks, or the target of a link.
         self.content = ""
         # While the file's status has this value, its content is the same. Empty if that is not certain.
