@@ -6,6 +6,7 @@ import Glibc
 import LinuxRuntime
 import TestSupport
 import Testing
+import UpgradeAgent
 import UpgradeDriver
 
 @testable import UpgradeWorkstation

@@ -25,6 +25,7 @@ struct AgentTarget: FuzzTarget {
         "  san wz--nc\n  san mirror\n  san /dev/drbd0\nr0 Primary/Secondary\n/dev/san/a /a\\040b gfs2 rw 0 0\n",
         "device busy /dev/sda 1-2\ntable free /dev/sdb a:b\nmount a:b\nmapping a-b\nend\n",
         "mysqld  Ver 10.11.6-MariaDB for Linux\nend\n",
+        "\0\0\0\u{2}ab\u{1}\0\0\u{2}{}",
         "0.000 open*\n0.400 403\n0.5\n",
         "manager 7\nsocket 0a000001 1538\nprocess 9 postgres\nmount 0\nunit a.service\n",
         "uuid;node1,b\n/dev/sda: LABEL=\"a\" UUID=\"b\"\npostgresql 8.4 26 postgres /m/data\n26 postgres /m\n",
@@ -38,6 +39,12 @@ struct AgentTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
         var output = AgentOutput()
         try? output.append(input)
+        var frames = ArchiveFrames()
+        var count = 0
+        for piece in [input.prefix(input.count / 2), input.dropFirst(input.count / 2)] {
+            try? frames.read(Array(piece)) { count += $0.count }
+        }
+        precondition(count + (frames.summary?.count ?? 0) <= input.count)
         let text = String(decoding: input, as: UTF8.self)
         _ = try? ResourceCatalog(cib: text)
         _ = try? ResourceOperation.list(history: text)

@@ -1,7 +1,7 @@
 import UpgradeDriver
 
 /// Reads the output of old_archive.py: a tar archive in pieces, and then its summary.
-struct ArchiveFrames {
+package struct ArchiveFrames {
     private enum Kind: UInt8 { case data, summary }
 
     private static let headerSize = 4
@@ -12,11 +12,13 @@ struct ArchiveFrames {
     private var kind = Kind.data
     private var text: [UInt8] = []
 
+    package init() {}
+
     /// Nil until all of it has arrived.
-    var summary: [UInt8]? { kind == .summary && remaining == 0 ? text : nil }
+    package var summary: [UInt8]? { kind == .summary && remaining == 0 ? text : nil }
 
     /// Passes the archive's part of `bytes` to `data`.
-    mutating func read(_ bytes: [UInt8], data: (ArraySlice<UInt8>) throws -> Void) throws {
+    package mutating func read(_ bytes: [UInt8], data: (ArraySlice<UInt8>) throws -> Void) throws {
         var rest = bytes[...]
         while let byte = rest.first {
             if remaining > 0 {
