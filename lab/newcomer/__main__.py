@@ -80,7 +80,8 @@ def main() -> int:
 
     def case(directory: Path) -> list[str]:
         if options.case in proof.CASES:
-            with TillSite(directory, proof.CASES[options.case].services, program, options.accept) as small_site:
+            short = proof.CASES[options.case]
+            with TillSite(directory, short.services, program, options.accept, short.domain) as small_site:
                 return _prove(small_site, options)
         with CmanSite(directory, chosen, program, options.accept) as site:
             return _run(site, options)

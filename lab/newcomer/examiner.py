@@ -48,8 +48,11 @@ class Examiner:
         del self._snapshots[node]
 
     def cut_power(self, node: Container) -> None:
-        """Its local files stay behind, as they would with any cluster manager, so only later writes count there."""
         node.host.power_off()
+        self.excuse_local_writes()
+
+    def excuse_local_writes(self) -> None:
+        """After a fault, the local files stay behind, as with any cluster manager, so only later writes count there."""
         # The client may not have logged its last write yet.
         self._local_since = time.time() + 1
 

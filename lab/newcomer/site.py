@@ -6,6 +6,7 @@ import shutil
 import threading
 import time
 import uuid
+from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -65,6 +66,7 @@ class Site(contextlib.ExitStack):
         self.directory = directory
         self.services = services
         self.wrongly_fenced: list[str] = []
+        self._boots: Counter[str] = Counter()
         laboratory = self.enter_context(Laboratory(directory))
         self.shared = laboratory.shared
         """The workstation's /mnt, with the plan and the clients' logs."""
@@ -93,6 +95,13 @@ class Site(contextlib.ExitStack):
         wait_until(lambda: not silent(), seconds, period=0.5)
         return silent()
 
+    def boots(self, node: Container) -> int:
+        return self._boots[node.name]
+
+    def restart(self, node: Container) -> None:
+        node.host.power_off()
+        self._boot(node)
+
     def _boot_nodes(self) -> None:
         for number, node in enumerate(self.nodes.values(), _WORKSTATION + 1):
             self._boot(node)
@@ -106,6 +115,7 @@ class Site(contextlib.ExitStack):
             raise LaboratoryError(f"the old cluster does not serve {', '.join(silent)}: see {self.shared}")
 
     def _boot(self, node: Container) -> None:
+        self._boots[node.name] += 1
         node.write("/root/.ssh/authorized_keys", (self.workstation.root / "root/.ssh/id_ed25519.pub").read_text())
         (self.shared / f"{node.name}.on").touch()
         node.boot()
@@ -150,6 +160,8 @@ class CmanSite(Site):
             for name in ("cman", "rgmanager"):
                 command = f"/etc/init.d/{name} start &>> /var/log/boot.log"
                 list(pool.map(Container.run, self.nodes.values(), [command] * len(NODES)))
+        for node in self.nodes.values():
+            node.write("/etc/has-run", "")
         self._start_clients()
 
     def reinstall(self, node: Container) -> None:

@@ -3,8 +3,9 @@
 import random
 import re
 import shutil
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from lab.cluster.installation import must
 from lab.cluster.waiting import wait_until
@@ -12,7 +13,7 @@ from lab.harness import LaboratoryError, run
 from lab.newcomer import judge, systems
 from lab.newcomer.container import GUEST, Container
 from lab.newcomer.services import TILL, Service
-from lab.newcomer.site import NODES, SHOP_FILES, CmanSite
+from lab.newcomer.site import DOMAIN, NODES, SHOP_FILES, CmanSite
 
 UNRELATED_FILE = "/srv/exports/dump"
 """Only the first node to be erased has it, and no service uses it."""
@@ -20,11 +21,34 @@ _UNRELATED_MEBIBYTES = 300
 _DETACH_TIME = 30
 
 
+class Domain(NamedTuple):
+    """The services' failover domain, which is ordered and restricted."""
+
+    priorities: Mapping[str, int] = {"oak": 1, "elm": 2, "ash": 3}
+    fails_back: bool = False
+    is_central: bool = False
+    """Whether rgmanager uses central processing."""
+
+    @property
+    def section(self) -> str:
+        members = "".join(
+            f'<failoverdomainnode name="{name}.{DOMAIN}" priority="{rank}"/>' for name, rank in self.priorities.items()
+        )
+        flags = f'nofailback="{not self.fails_back:d}" ordered="1" restricted="1"'
+        return (
+            f'<rm central_processing="{self.is_central:d}">\n\t\t<failoverdomains>'
+            f'<failoverdomain name="db-nodes" {flags}>{members}</failoverdomain></failoverdomains>\n'
+        )
+
+
 class TillSite(CmanSite):
     _DISK_SIZE = "32M"
 
-    def __init__(self, directory: Path, services: Sequence[Service], program: Path, waivers: Sequence[str]) -> None:
+    def __init__(
+        self, directory: Path, services: Sequence[Service], program: Path, waivers: Sequence[str], domain: Domain
+    ) -> None:
         super().__init__(directory, services, program, waivers)
+        self._domain = domain
         self.unrelated_digest = ""
         for node in self.nodes.values():
             node.has_wwids = False
@@ -36,9 +60,11 @@ class TillSite(CmanSite):
         super().reinstall(node)
 
     def restore(self, node: Container) -> None:
+        if not (backup := node.root.with_name("backup")).exists():
+            raise LaboratoryError(f"{node.name} still has its old system")
         node.host.power_off()
         shutil.rmtree(node.root)
-        node.root.with_name("backup").rename(node.root)
+        backup.rename(node.root)
         del node.attached["/media/packages"]
         self._boot(node)
 
@@ -75,7 +101,7 @@ class TillSite(CmanSite):
         (desk.root / "var/lib/till").mkdir()
         desk.write("/etc/hosts", (SHOP_FILES / "etc/hosts").read_text())
         shop = (SHOP_FILES / "etc/cluster/cluster.conf").read_text()
-        desk.write("/etc/cluster/cluster.conf", re.sub(r"(?s)\t\t<resources>.*</service>\n", "", shop))
+        desk.write("/etc/cluster/cluster.conf", re.sub(r"(?s)<rm>.*</service>\n", self._domain.section, shop))
 
     def _install_old(self, daemons: Path, agents: Path) -> None:
         super()._install_old(daemons, agents)

@@ -81,7 +81,9 @@ def _guests() -> Iterator[Case]:
 def _containers() -> Iterator[Case]:
     yield Case("containers/full-upgrade", _lab("full_upgrade", '--package "$PACKAGE"', OUTPUT), DRIVER | RELAY, 0.8, 45)
     yield Case("containers/unneeded", _lab("unneeded", PACKAGED), DRIVER, DRIVEN_CORES, 20)
-    for name in ("course", "mistakes", "writes", "snapshots-rollback", "snapshots-finish"):
+    failbacks = (f"failback-{name}" for name in ("finish", "to-elm", "to-ash", "central"))
+    faults = (f"faults-{name}" for name in ("first-node", "last-old-node", "failback", "snapshot", "fenced-node"))
+    for name in ("course", "mistakes", "writes", "snapshots-rollback", "snapshots-finish", *failbacks, *faults):
         command = _lab("newcomer", '--daemons "$RINGBRIDGE_RHEL6" --agents "$RINGBRIDGE_AGENTS"', OUTPUT, name)
         yield Case(f"containers/newcomer-{name}", command, DRIVER, 1, 60, (*RHEL6, Need.RINGBRIDGE_AGENTS))
 
