@@ -14,6 +14,8 @@ final class OldSide {
 
     unowned let cluster: TwoSidedCluster
     let generation: CmanGeneration
+    /// Then a node that leaves causes a failback too.
+    var hasCentralProcessing = false
     var ignoresStop: Set<String> = []
     /// Whether a node that leaves lowers nothing, whatever it is told.
     var keepsQuorum = false
@@ -27,6 +29,8 @@ final class OldSide {
     /// By node, the settings on its old system, and on its new one.
     private(set) var bootChecks: [BootCheck.Side: [String: BootCheck]] = [:]
     private var owners: [String: String] = [:]
+    /// The nodes whose rgmanager the driver has stopped, and not started again.
+    private var unmanaged: Set<String> = []
 
     init(of cluster: TwoSidedCluster, _ generation: CmanGeneration) {
         self.cluster = cluster
@@ -124,10 +128,16 @@ final class OldSide {
             stop(service.group)
             start(service.group, on: cluster[target])
         case .disable(let service): stop(service.group)
-        case .enable(let service): start(service.group, on: node)
-        case .stop([.rgmanager], _, _): cluster.expect(node.active.isEmpty, else: "rgmanager stopped with a service")
+        case .enable(let service):
+            guard !unmanaged.contains(node.name) else { return false }
+            start(service.group, on: node)
+        case .stop([.rgmanager], _, _):
+            cluster.expect(node.active.isEmpty, else: "rgmanager stopped with a service")
+            stopRgmanager(on: node)
         case .stop: leave(node, by: change.commands(content: []).map(\.text))
-        case .start(let scripts): if scripts.contains(.cman), !node.hasCman { join(node) }
+        case .start(let scripts):
+            if scripts.contains(.cman), !node.hasCman { join(node) }
+            if scripts.contains(.rgmanager), unmanaged.remove(node.name) != nil { failBack(to: node) }
         case .join: if !node.hasCman { join(node) }
         case .enableAtBoot: node.startsAtBoot = true
         case .expectVotes(let votes):
@@ -175,7 +185,7 @@ final class OldSide {
         membership.isQuorate = isQuorate
         membership.version = version
         report.membership = membership
-        guard isQuorate, !inEffect.services.isEmpty else { return report }
+        guard isQuorate, !inEffect.services.isEmpty, !unmanaged.contains(node.name) else { return report }
         report.services = [:]
         for name in inEffect.services {
             report.services?["service:\(name)"] = .init(owners[name] == nil ? .disabled : .started, owner: owners[name])
@@ -190,7 +200,20 @@ final class OldSide {
         node.active.insert(service)
     }
 
+    private func failBack(to node: Node) {
+        for (service, owner) in owners where cluster.placement.favourites[service] == node.name && owner != node.name {
+            stop(service)
+            start(service, on: node)
+        }
+    }
+
+    private func stopRgmanager(on node: Node) {
+        guard unmanaged.insert(node.name).inserted, hasCentralProcessing else { return }
+        members.filter { !unmanaged.contains($0.name) }.forEach(failBack)
+    }
+
     private func leave(_ node: Node, by commands: [String]) {
+        stopRgmanager(on: node)
         cluster.expect(node.active.isEmpty, else: "\(node.name) left with a service")
         node.hasCman = false
         node.startsAtBoot = false

@@ -322,9 +322,12 @@ final class TwoSidedCluster: UpgradeSite {
             if !node.units.contains(.corosync) { node.votes = node.storedVotes ?? node.configuredVotes }
             node.units.formUnion(units)
             schedule()
-        case .stop: node.units = []
+        case .stop:
+            node.units = []
+            node.active = []
+            schedule()
         case .fence(let name): self[name].isOn = false
-        case .set(let change) where change.setting.placement != nil:
+        case .set(let change) where change.setting.elementID != nil:
             placement.set(change)
             schedule()
         case .cman(.forgetFailures(let group)) where !placement.failures.isEmpty:
@@ -356,13 +359,17 @@ final class TwoSidedCluster: UpgradeSite {
 
     /// Without a constraint, each service runs on the first node that Pacemaker may use for it.
     private func schedule() {
-        let online = ring.filter { $0.units.contains(.pacemaker) }
+        let present = instances
         for node in online { node.active = [] }
         for group in started.subtracting(failsToStart).subtracting(hangs) {
-            let candidates = online.filter { mayRun(group, on: $0) }.map(\.name)
-            if let name = placement.place(group, among: candidates) { self[name].active.insert(group) }
+            let node = present.first { $0.resource == group }?.node
+            guard let name = placement.place(group, among: candidates(for: group), runningOn: node) else { continue }
+            self[name].active.insert(group)
         }
     }
+
+    private var online: [Node] { ring.filter { $0.units.contains(.pacemaker) } }
+    private func candidates(for group: String) -> [String] { online.filter { mayRun(group, on: $0) }.map(\.name) }
 
     private func answer(_ query: NodeQuery, on node: Node) -> AgentReply {
         func probe(_ name: String) -> ProbeResult {
@@ -401,10 +408,14 @@ final class TwoSidedCluster: UpgradeSite {
         case .observe: return .report(report(of: node))
         case .readMonitors: return .instances(instances)
         case .simulate(let script):
-            if let (group, target, _) = script.first?.first?.change.setting.placement {
+            let changes = script.first?.map(\.change) ?? []
+            switch changes.first?.setting {
+            case .location(let group, let target, _):
                 return .simulation([[placement.simulate(group, on: target, from: instances)]])
+            case .stickiness, .standby:
+                return .simulation([[placement.simulate(changes, from: instances, on: candidates)]])
+            default: return .simulation([[Self.services.map { ResourceOperation(.start, $0, on: "n1") }]])
             }
-            return .simulation([[Self.services.map { ResourceOperation(.start, $0, on: "n1") }]])
         case .readBridge where bridges.contains(node.name):
             var report = BridgeReport()
             report.isActive = bridges[0] == node.name || areAllBridgesActive

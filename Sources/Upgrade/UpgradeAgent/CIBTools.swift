@@ -53,7 +53,7 @@ enum CIBTools {
             switch setting {
             case .property: "crm_config"
             case .standby: "nodes"
-            case .parameter, .meta: "resources"
+            case .parameter, .meta, .stickiness: "resources"
             case .location, .preference, .staleCopy, .unprovedDisk: "constraints"
             }
         return value(of: setting, in: try CIBElement(try query(scope: scope)))
@@ -66,6 +66,7 @@ enum CIBTools {
             section.first { $0.name == "node" && $0["uname"] == node }?.value(of: "standby", in: "instance_attributes")
         case .parameter(let id, let name): section.first { $0["id"] == id }?.value(of: name, in: "instance_attributes")
         case .meta(let id, let name): section.first { $0["id"] == id }?.value(of: name, in: "meta_attributes")
+        case .stickiness: section.first { $0["id"] == setting.elementID }?.children.first?["value"]
         case .location, .preference, .staleCopy, .unprovedDisk:
             section.first { $0.name == "rsc_location" && $0["id"] == setting.constraintID }.map { location in
                 let end = location.descendants("date_expression").first?["end"]

@@ -54,7 +54,7 @@ struct SchedulerSimulation {
             }
             guard holds != false else { continue }
             let change = planned.change
-            if let id = change.setting.constraintID, change.value == nil {
+            if let id = change.setting.elementID, change.value == nil {
                 guard NodeFiles.text(of: cib)?.contains("id=\"\(id)\"") != false else { continue }
             }
             try run(change.command)

@@ -25,23 +25,6 @@ import Testing
         #expect(found.flatMap(\.resources).compactMap(\.address) == ["192.0.2.1"])
     }
 
-    @Test(arguments: [
-        ("ordered='1'", [1, 2, 2], true), ("ordered='1' nofailback='1'", [1, 2, 2], false),
-        ("ordered='1'", [2, 2, 2], false), ("", [1, 2, 3], false), ("ordered='1'", [0, 101, 200], false),
-        ("", [1, 1], true), ("nofailback='1'", [1, 1], true), ("restricted='1'", [1, 2], false),
-        ("restricted='1' ordered='1'", [1, 2], true), ("restricted='1' ordered='1'", [1], false),
-    ])
-    func aJoinMovesAServiceOnlyToABetterNode(flags: String, priorities: [Int], moves: Bool) throws {
-        let members = priorities.enumerated().map { "<failoverdomainnode name='n\($0 + 1)' priority='\($1)'/>" }
-        let found = try services(
-            """
-            <failoverdomains><failoverdomain name='d' \(flags)>\(members.joined())</failoverdomain></failoverdomains>
-            <service name='a' domain='d'/><service name='b'/>
-            """
-        )
-        #expect(found.map(\.followsJoiningNode) == [moves, false])
-    }
-
     @Test func onlyARestrictedDomainLimitsTheNodes() throws {
         let found = try services(
             """

@@ -11,6 +11,7 @@ package struct ClusterConfServices: Sendable, Hashable {
         /// Its `<failoverdomainnode>` elements.
         package var members: [SourceElement] { element.elements("failoverdomainnode") }
         package var isRestricted: Bool { RgmanagerValue.number(element.value(of: "restricted")) != 0 }
+        package var isOrdered: Bool { RgmanagerValue.number(element.value(of: "ordered")) != 0 }
         /// Whether it moves a service to a better node that joins.
         package var failsBack: Bool { RgmanagerValue.number(element.value(of: "nofailback")) == 0 }
 
@@ -18,8 +19,7 @@ package struct ClusterConfServices: Sendable, Hashable {
         package func priority(of node: String) -> Int? {
             guard let member = members.first(where: { $0.value(of: "name") == node }) else { return nil }
             let priority = RgmanagerValue.number(member.value(of: "priority"))
-            return RgmanagerValue.number(element.value(of: "ordered")) != 0 && (1...100).contains(priority)
-                ? priority : 0
+            return isOrdered && (1...100).contains(priority) ? priority : 0
         }
     }
 

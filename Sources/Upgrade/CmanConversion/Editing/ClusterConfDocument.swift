@@ -52,6 +52,11 @@ package struct ClusterConfDocument: Sendable {
         return configuredServices.map { LegacyService($0, nodes: nodes) }
     }
 
+    /// Whether rgmanager leaves its decisions to an event script.
+    package var hasCentralProcessing: Bool {
+        root.elements("rm").contains { RgmanagerValue.number($0.value(of: "central_processing")) != 0 }
+    }
+
     /// Whether the two have the same elements, attributes and text. How they are written does not count, nor do
     /// comments, because ccsd rewrites the file when it takes it from another node.
     package func hasSameContent(as other: ClusterConfDocument) -> Bool {

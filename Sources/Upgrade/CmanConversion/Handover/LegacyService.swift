@@ -11,10 +11,10 @@ package struct LegacyService: Sendable {
     package var nodes: [String]
     var dependency: String?
     var isExclusive: Bool
+    package var domain: ClusterConfServices.Domain?
+
     /// Whether its domain moves it to a better node that joins.
-    var failsBack: Bool
-    /// Whether the mere join of some node moves it there from another one.
-    package var followsJoiningNode = false
+    var failsBack: Bool { domain?.failsBack == true }
 
     /// Whether it has GFS, or the init script of clvmd or GFS.
     package var needsLocks: Bool { resources.contains { $0.storageRole?.needsLocks == true } }
@@ -46,10 +46,6 @@ package struct LegacyService: Sendable {
         }
         dependency = service.dependency
         isExclusive = service.isExclusive
-        failsBack = service.domain?.failsBack == true
-        guard let domain = service.domain else { return }
-        let ranks = self.nodes.map(domain.priority)
-        // Even with nofailback, rgmanager takes a service from a node outside its domain.
-        followsJoiningNode = Set(ranks).count > 1 && (failsBack || ranks.contains(nil))
+        domain = service.domain
     }
 }

@@ -33,7 +33,7 @@ final class CmanMethod: MethodProcedure {
         try updateFencedNodes()
         try resumeProofs()
         try installMissingBootChecks()
-        try endFailoverTest()
+        try endOpenMove()
         do { try republish() } catch let failure as DriverOutcome {
             throw try restartServices(after: failure) ?? failure
         }
@@ -62,7 +62,7 @@ final class CmanMethod: MethodProcedure {
     }
 
     func resume() throws {
-        try endRelocation()
+        try endRelocations()
         guard let name = progress.cman.fencedNodes.intersection(progress.upgraded).min() else { return }
         let remedy = "Run `ringbridge upgrade rollback` to return the services to rgmanager, or start \(name) again."
         throw DriverOutcome.held(.alone, "The upgraded node \(name) is fenced.", node: name, remedy: remedy)
@@ -95,6 +95,9 @@ final class CmanMethod: MethodProcedure {
         case .handBack(let index) where !isRollingBack:
             throw try handBack(index, after: DriverOutcome(.failed, "An earlier handover was being undone."))
         case .handBack(let index): try runReturn(index)
+        case .visit(let node, let purpose) where progress.visit == nil:
+            try purpose == .rollback ? evacuate(node) : failBack()
+            try runSteps(of: phase)
         default: try runSteps(of: phase)
         }
     }
@@ -127,6 +130,8 @@ final class CmanMethod: MethodProcedure {
             let run = HookRun(name: progress.cman.conversionRun, services: handover.services.map(\.name))
             try driver.call(.convertData, for: driver.require { try handover.storageNode() }, run: run, in: step)
         case .relocate(let move): try relocate(move, in: step, observed: observed)
+        case .forestallFailbacks(let event): try forestallFailbacks(at: event, in: step, observed: observed)
+        case .makeServicesStay: try makeServicesStay(observed: observed)
         case .files(let action): try FileMove.perform(action, of: step, by: self, observed: observed)
         case .noteProcesses(let names, let side): try noteProcesses(of: names, on: side, observed: observed())
         case .measureStorage:
@@ -171,19 +176,23 @@ final class CmanMethod: MethodProcedure {
             awaitReload(before: next.first)
             try runWithTheirVotes(next)
             if state.awaitsVoteShift { try shiftVotes() }
+            if id == .end || id == .confirmDisks { try failBack() }
         }
     }
 
     // MARK: The end
 
     /// The last gate of the last node has seen every service, but each only on one node.
-    func verify() throws { if options.testsFailover { try testFailover() } }
+    func verify() throws {
+        try failBack()
+        if options.testsFailover { try testFailover() }
+    }
 
     var finishingSteps: [UpgradeStep] { [.confirmDisks, .retire, .write, .restore] }
 
     var mayFinish: Bool { nextPhase == nil }
 
-    func prepareConclusion(restarts: Bool) {}
+    func prepareConclusion(restarts: Bool) throws { try failBack() }
 
     // MARK: The rollback
 
@@ -200,7 +209,7 @@ final class CmanMethod: MethodProcedure {
     }
 
     func beginRollback(of name: String?) throws {
-        try endRelocation()
+        try endRelocations()
         driver.options.isRollback = true
         try claimServicesOfFencedNodes()
         try driver.visitToRollBack(for: name)

@@ -33,11 +33,12 @@ extension CmanMethod: MethodObservation {
             problems.append(Obstacle(Problem(.noMargin, text)))
         }
         if !isRunning, let move = state.journal.failover.openMove {
-            let text = "the failover test of \(move.service) was interrupted: `apply` or `finish` returns the service"
+            let text = "the \(move.task) was interrupted: `apply` or `finish` returns the service"
             problems.append(Obstacle(.ban, text))
         }
-        if !isRunning, let move = state.journal.relocation {
-            problems.append(Obstacle(.stepFailed, "the move of \(move.service) was interrupted: `apply` completes it"))
+        for service in isRunning ? [] : state.journal.relocations.keys.sorted() {
+            let text = "the move of \(service) was interrupted: `apply` or `rollback` completes it"
+            problems.append(Obstacle(.stepFailed, text))
         }
         problems += state.problemsOfBans(owners: sides(of: snapshot).owners)
         return problems + state.journal.fencedNodes.sorted().map { Obstacle(.cman, node: $0, "is fenced: keep it off") }
@@ -82,7 +83,7 @@ extension CmanMethod: MethodObservation {
 
     func mayBeMoving(_ service: String) -> Bool {
         if let move = state.journal.failover.openMove { return move.homes[service] != nil }
-        if state.journal.relocation?.service == service { return true }
+        if state.journal.relocations[service] != nil { return true }
         guard let handover = state.journal.handover else {
             return driver.currentStep?.step == .stop && progress.visit?.hasStarted(.relocate) == true
         }

@@ -45,6 +45,8 @@ package struct CmanPlan: Codable, Sendable {
         package var nodes: [String] = []
         /// Whether each of rgmanager's resources is active. Each run derives them again from cluster.conf.
         package var probes: [String: ShellProbe] = [:]
+        /// Derived like `probes`; nil without a failover domain.
+        package var failback: FailbackRule?
         package var wasRunning = false
         package var storage: ServiceStorage?
         /// For those of `probes` whose resource another service can use too, what that resource controls.

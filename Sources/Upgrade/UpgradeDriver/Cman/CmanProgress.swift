@@ -30,8 +30,10 @@ struct CmanProgress: Sendable {
 
     private(set) var handover: Handover?
     private(set) var failover = FailoverProgress()
-    /// One that has begun, and may have left its service disabled.
-    private(set) var relocation: Relocation?
+    /// By service, those that have begun, and may have left it disabled.
+    private(set) var relocations: [String: Relocation] = [:]
+    /// The services that may have our stickiness.
+    private(set) var staying: Set<String> = []
     private(set) var disks = DiskLedger()
     private(set) var processes = ProcessNotes()
     /// The handovers whose services may be missing from cluster.conf, and those that Pacemaker may have started.
@@ -87,7 +89,10 @@ struct CmanProgress: Sendable {
     mutating func add(_ entry: JournalEntry) {
         failover.add(entry)
         disks.add(entry)
-        if entry.step == .carryService { relocation = entry.state == .done ? nil : entry.relocation }
+        if let move = entry.relocation {
+            relocations[move.service] = entry.step == .carryService && entry.state == .done ? nil : move
+        }
+        staying = entry.step == .loadCIB ? [] : entry.staying.map(Set.init) ?? staying
         processes.add(entry)
         if entry.step == .shiftVotes {
             pendingVotes = entry.state == .done ? nil : entry.votes

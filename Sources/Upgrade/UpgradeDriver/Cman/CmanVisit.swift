@@ -38,11 +38,12 @@ struct CmanVisit {
         let services = state.oldServices.filter(state.hasOldNode) + state.oldServices.filter { !state.hasOldNode($0) }
         let relocations = services.flatMap { service -> [Action] in
             let name = state.cman.toolName(of: service)
-            let target = state.oldNodes.last { service.nodes.contains($0.name) }
+            let nodes = state.oldNodes.map(\.name).filter(service.nodes.contains)
+            let target = (service.failback.flatMap { $0.followsEveryEvent ? $0.best(of: nodes) : nil } ?? nodes).last
             // Its other nodes may be fenced, and then it must not be given up.
             guard target != nil || !state.hasOldNode(service) && service.nodes.contains(node.name) else { return [] }
-            let change: ShellChange = target.map { .relocate(service: name, to: $0.name) } ?? .disable(service: name)
-            let move = target.map { Relocation(service: service.name, giver: node.name, receiver: $0.name) }
+            let change: ShellChange = target.map { .relocate(service: name, to: $0) } ?? .disable(service: name)
+            let move = target.map { Relocation(service: service.name, giver: node.name, receiver: $0) }
             let leaving = move.flatMap { state.movesFiles ? [Action.relocate($0)] : nil } ?? shell(change)
             return (Action.notingProcesses(of: [service], on: .old) + leaving).when(.runs(service.name, on: node.name))
         }
@@ -53,7 +54,7 @@ struct CmanVisit {
         // transition (membership.c:2794@cman-kernel). RHEL 5 does that at once, in its versions before April 2008.
         let announcement = isCutover && state.cman.generation != .corosync ? state.expectingOldSide : []
         let stop =
-            state.leavingStorage(node) + announcement
+            forestalling(.leave) + state.leavingStorage(node) + announcement
             + shell(.stop(own.scripts, state.cman.generation, lowersQuorum: isCutover))
             + shell(.write(disarmed, path: NodePaths.clusterConf)) + state.notingRestingDisks(of: node)
         let health: [Check] = [.shellAnswers, .cmanHealthy, .newSideHealthy] + state.baseline
@@ -115,7 +116,8 @@ struct CmanVisit {
         if position > 0 {
             steps.append(Step(.include, gates: joined, actions: onPeer(.include(node: node.name, own.inclusion))))
         }
-        steps.append(Step(.startPacemaker, gates: joined, actions: send(.start([.pacemaker]))))
+        let staying: [Action] = state.movesFiles && !state.journal.released.isEmpty ? [.makeServicesStay] : []
+        steps.append(Step(.startPacemaker, gates: joined, actions: staying + send(.start([.pacemaker]))))
         let online = [gate(.online, [.joinedNewPacemaker])]
         if position == 0, let cib = state.cman.cib {
             steps.append(Step(.loadCIB, gates: online, actions: send(.cman(.loadCIB(cib)))))
@@ -180,7 +182,8 @@ struct CmanVisit {
         steps.append(visit.repeated(Step(.startCman, actions: storage.before + start + storage.after)))
         if isCutover { steps.append(publishing(Step(.publish), returning: [node])) }
         if own.scripts.contains(.rgmanager) {
-            steps.append(visit.repeated(Step(.startRgmanager, actions: shell(.start([.rgmanager])))))
+            let start = forestalling(.join) + shell(.start([.rgmanager]))
+            steps.append(visit.repeated(Step(.startRgmanager, actions: start)))
         }
         return steps + [Step(.enable, actions: shell(.enableAtBoot(own.enabledAtBoot)))]
     }
@@ -220,6 +223,11 @@ struct CmanVisit {
 
     /// The first node has no CIB before it has joined, and no service before a handover.
     private var fencing: [Check] { position > 0 ? [.newSideFences] : [] }
+
+    private func forestalling(_ event: Relocation.Event) -> [Action] {
+        let rules = state.oldServices.compactMap(\.failback).filter { event == .join || $0.followsEveryEvent }
+        return state.movesFiles && !rules.isEmpty ? [.forestallFailbacks(event)] : []
+    }
 
     private func peersHaveDisks(on side: ClusterSide) -> [Check] {
         state.handoversWithStorage.isEmpty ? [] : [.noCopiesOnPeers(of: side)]

@@ -16,7 +16,7 @@ struct FileMove {
     private var site: any UpgradeSite { method.site }
     private var state: CmanState {
         var state = method.state
-        if isRelocation { state.progress = state.progress.beforeVisit }
+        if isRelocation { state.progress = state.progress.withVisitedNodeOld }
         return state
     }
     private var isRelocation: Bool { action.side == .old && action.giver != nil }

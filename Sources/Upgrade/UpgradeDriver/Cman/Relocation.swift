@@ -2,86 +2,166 @@ import CmanTools
 
 /// A service that leaves an old node for another one.
 struct Relocation: Codable, Sendable {
+    /// What the rgmanager of the visited node does while the service is stopped.
+    enum Event: String, Codable, Sendable {
+        case join, leave
+    }
+
     var service: String
     var giver: String
     var receiver: String
+    var event: Event?
 }
 
 /// rgmanager's own relocation would start a service without its local data, so the driver stops and starts such a one.
 extension CmanMethod {
+    private typealias Carried = (service: CmanPlan.Service, move: Relocation)
+
     func relocate(_ move: Relocation, in step: Step, observed: () -> ClusterSnapshot) throws {
         guard let service = cman.services.first(where: { $0.name == move.service }) else { return }
         guard try site.systemRecords()?.mayHaveData(of: service.name) == true else {
             let change = ShellChange.relocate(service: cman.toolName(of: service), to: move.receiver)
             return try driver.send(.shell(change), to: [move.giver])
         }
-        try perform(files(.ahead, of: service, in: move), of: step, observed: observed)
-        try run(carrying(service, in: move), for: service, in: move)
+        try perform(files(.ahead, (service, move)), of: step, observed: observed)
+        try carry([(service, move)])
     }
 
-    /// Completes the one in which an earlier run has ended.
-    func endRelocation() throws {
-        guard let move = state.journal.relocation, let service = cman.services.first(where: { $0.name == move.service })
-        else { return }
-        let sides = sides(of: driver.surveyCluster())
-        // rgmanager starts a disabled service again after a loss of quorum.
-        guard sides.oldOwner(of: service.name) == nil else {
-            return try driver.run([step(of: move, actions: [files(.settle, of: service, in: move)])])
+    /// Lets the rgmanager of the step's node join or leave, if that would move a service with local data. No version of
+    /// rgmanager can be kept from a failback and still fail over, so the service is stopped in the meantime.
+    func forestallFailbacks(at event: Relocation.Event, in step: Step, observed: () -> ClusterSnapshot) throws {
+        guard let node = step.node?.name, let records = try site.systemRecords() else { return }
+        let candidates = state.oldServices.filter { $0.failback != nil && records.mayHaveData(of: $0.name) }
+        guard !candidates.isEmpty else { return }
+        let sides = sides(of: observed())
+        guard (sides.survey.cman[node]?.services != nil) == (event == .leave) else { return }
+        let joining = event == .join ? node : nil
+        let nodes = state.oldNodes.map(\.name) + [joining].compactMap(\.self)
+        let drawn = candidates.compactMap { service -> Carried? in
+            guard let owner = sides.oldOwner(of: service.name) else { return nil }
+            let receiver = service.failback?.destination(
+                from: owner,
+                among: nodes.filter(service.nodes.contains),
+                joining: joining
+            )
+            return receiver.map {
+                (service, Relocation(service: service.name, giver: owner, receiver: $0, event: event))
+            }
         }
-        try run(carrying(service, in: move), for: service, in: move)
+        guard !drawn.isEmpty else { return }
+        for each in drawn { try perform(files(.ahead, each), of: step, observed: observed) }
+        let stopping = Action.notingProcesses(of: drawn.map { $0.service }, on: .old)
+        for action in stopping { try perform(action, of: step, observed: observed) }
+        try carry(drawn)
     }
 
-    /// If the files do not arrive, the service goes back to the node that has them.
-    private func run(_ step: Step, for service: CmanPlan.Service, in move: Relocation) throws {
+    /// Completes those in which an earlier run has ended.
+    func endRelocations() throws {
+        let open = cman.services.compactMap { service in state.journal.relocations[service.name].map { (service, $0) } }
+        guard !open.isEmpty else { return }
+        let sides = sides(of: driver.surveyCluster())
+        var stopped: [Carried] = []
+        for each: Carried in open {
+            // rgmanager starts a disabled service again after a loss of quorum.
+            if sides.oldOwner(of: each.service.name) == nil {
+                stopped.append(each)
+            } else {
+                try driver.run([step(.carryService, of: each, [files(.settle, each)])])
+            }
+        }
+        try carry(stopped)
+    }
+
+    /// If anything fails before the starts, each service whose stop is verified goes back to the node with its files.
+    private func carry(_ services: [Carried]) throws {
         let outer = driver.currentStep
-        do { try driver.run([step]) } catch var failure as DriverOutcome {
-            guard failure.hasFailedCopy, !state.journal.fencedNodes.contains(move.giver) else { throw failure }
+        var stopped: [Carried] = []
+        do {
+            for each in services {
+                try driver.run([step(.restService, of: each, stopping(each))])
+                stopped.append(each)
+            }
+            for each in services { try driver.run([step(.copyFiles, of: each, [files(.last, each)])]) }
+            if let event = services.first?.move.event, let node = state.visited {
+                try driver.run([step(of: event, on: node)])
+            }
+        } catch {
+            guard var failure = error as? DriverOutcome ?? (error as? Driver.LostConnection)?.outcome else {
+                throw error
+            }
+            let returning = stopped.filter { !state.journal.fencedNodes.contains($0.move.giver) }
+            guard !returning.isEmpty else { throw error }
             let failedStep = driver.currentStep
-            try driver.run([self.step(of: move, actions: starting(service, on: move.giver, in: move))])
+            try start(returning, on: \.giver)
             driver.currentStep = failedStep
-            failure.remedy = "\(service.name) runs on \(move.giver) again. Fix the cause, and repeat the command."
+            let returns = returning.map { "\($0.service.name) runs on \($0.move.giver) again." }
+            failure.remedy = (returns + ["Fix the cause, and repeat the command."]).joined(separator: " ")
             throw failure
         }
+        try start(services, on: \.receiver)
         driver.currentStep = outer
     }
 
-    private func carrying(_ service: CmanPlan.Service, in move: Relocation) -> Step {
-        let stop = ShellChange.disable(service: cman.toolName(of: service))
+    /// One that fails to start keeps no other down. rgmanager first tries the node on which the command runs.
+    private func start(_ services: [Carried], on node: KeyPath<Relocation, String>) throws {
+        var failure: DriverOutcome?
+        for each in services {
+            let name = each.service.name
+            let started = Check.startedByRgmanager.variant {
+                let obstacle = Obstacle(.outage, "rgmanager has not started \(name): read its log")
+                return try $0.sides.oldOwner(of: name) == nil ? [obstacle] : []
+            }
+            let actions: [Action] = [
+                .send(
+                    .shell(.enable(service: cman.toolName(of: each.service))),
+                    to: .nodes([each.move[keyPath: node]])
+                ),
+                .wait(GateDefinition(.recover, [started])), files(.settle, each),
+            ]
+            do { try driver.run([step(.carryService, of: each, actions)]) } catch let outcome as DriverOutcome {
+                failure = failure ?? outcome
+            }
+        }
+        if let failure { throw failure }
+    }
+
+    private func stopping(_ carried: Carried) -> [Action] {
+        let (service, move) = carried
         let stopped = Check.stoppedByRgmanager.variant { evaluation in
             let now = evaluation.snapshot
-            let cluster = ClusterSnapshot(plan: now.plan, progress: now.progress.beforeVisit, survey: now.survey)
+            let progress = now.progress.withVisitedNodeOld
+            let cluster = ClusterSnapshot(plan: now.plan, progress: progress, survey: now.survey)
             let sides = try CmanSnapshot(cluster, evaluation.sides.state.cman)
             return HandoverChecks(snapshot: sides, site: evaluation.site, services: [service]).activeOnOldNodes()
         }
+        let stop = ShellChange.disable(service: cman.toolName(of: service))
+        let sender = move.event == .join ? move.giver : move.receiver
         // After a failed stop, a second `clusvcadm -d` would only hide the failure.
-        let stopping = [Action.send(.shell(stop), to: .nodes([move.receiver]))].when(
-            .runs(service.name, on: move.giver)
-        )
-        let copying = [.wait(GateDefinition(.release, [stopped])), files(.last, of: service, in: move)]
-        return step(of: move, actions: stopping + copying + starting(service, on: move.receiver, in: move))
+        return [Action.send(.shell(stop), to: .nodes([sender]))].when(.runs(service.name, on: move.giver))
+            + [.wait(GateDefinition(.release, [stopped]))]
     }
 
-    /// rgmanager first tries the node on which the command runs, and then the others.
-    private func starting(_ service: CmanPlan.Service, on node: String, in move: Relocation) -> [Action] {
-        let start = ShellChange.enable(service: cman.toolName(of: service))
-        let started = Check.startedByRgmanager.variant {
-            let obstacle = Obstacle(.outage, "rgmanager has not started \(service.name): read its log")
-            return try $0.sides.oldOwner(of: service.name) == nil ? [obstacle] : []
+    private func step(of event: Relocation.Event, on node: UpgradePlan.Node) -> Step {
+        let joined = Check.startedByRgmanager.variant {
+            let obstacle = Obstacle(.cman, node: node.name, "rgmanager has not joined the others: read its log")
+            return try $0.sides.survey.cman[node.name]?.services == nil ? [obstacle] : []
         }
-        return [
-            .send(.shell(start), to: .nodes([node])), .wait(GateDefinition(.recover, [started])),
-            files(.settle, of: service, in: move),
-        ]
+        let actions: [Action] =
+            switch event {
+            case .join: Action.shell(.start([.rgmanager]), on: [node]) + [.wait(GateDefinition(.cman, [joined]))]
+            case .leave: Action.shell(.stop([.rgmanager], cman.generation, lowersQuorum: false), on: [node])
+            }
+        let title = "\(event == .join ? "start" : "stop") rgmanager on \(node.name)"
+        return Step(.restService, title, actions: actions, completedBy: [])
     }
 
-    private func files(_ kind: FileAction.Kind, of service: CmanPlan.Service, in move: Relocation) -> Action {
-        .files(FileAction(kind: kind, services: [service], side: .old, giver: move.giver))
+    private func files(_ kind: FileAction.Kind, _ carried: Carried) -> Action {
+        .files(FileAction(kind: kind, services: [carried.service], side: .old, giver: carried.move.giver))
     }
 
-    private func step(of move: Relocation, actions: [Action]) -> Step {
-        var step = Step(.carryService, "\(move.service): \(UpgradeStep.carryService.title)", completedBy: [])
-        step.actions = actions
-        step.relocation = move
+    private func step(_ id: UpgradeStep, of carried: Carried, _ actions: [Action]) -> Step {
+        var step = Step(id, "\(carried.service.name): \(id.title)", actions: actions, completedBy: [])
+        step.relocation = carried.move
         return step
     }
 }

@@ -13,7 +13,7 @@ struct ProcessNote: Codable, Sendable {
 struct ProcessNotes: Sendable {
     /// A later process could get the id of a session that has ended long ago, so no note outlasts these steps.
     /// A cancelled rollback is not among them, because it may follow a stop whose processes have not ended.
-    private static let endings: Set<UpgradeStep> = [.monitorService, .verifyService, .clearMoves, .upgradeSystem]
+    private static let endings: Set<UpgradeStep> = [.monitorService, .verifyService, .clearMoves, .upgradeSystem, .end]
 
     /// By service and node. A repeated note includes what is left of the earlier one.
     private var lists: [String: [String: ProcessList]] = [:]

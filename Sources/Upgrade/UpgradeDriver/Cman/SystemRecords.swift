@@ -75,7 +75,7 @@ extension Check {
         phase: .probe
     ) { try $0.failedRecords() }
 
-    /// Before an upgraded node leaves in a rollback, and Pacemaker moves its services.
+    /// Before an upgraded node leaves in a rollback, for a service that the driver could not take away first.
     static let leavesNoLocalData = recorded.variant { try $0.dataLeftBehind() }
 
     package static let prepared = Check(
@@ -124,8 +124,8 @@ extension GateEvaluation {
         let sides = try sides
         let names = sides.state.services(of: sides.state.journal.released).map(\.name)
         return names.filter { sides.owners[$0] == node && records.mayHaveData(of: $0) }.map { name in
-            let text = "runs \(name), which Pacemaker would move without its local files: move it, and copy them"
-            let waiver = Waiver(.recorded, of: "failover-of-\(name)")
+            let text = "runs \(name), whose local files would stay behind: move it, and copy them"
+            let waiver = CmanMethod.waiver(ofFailover: name)
             return Obstacle(.resource, node: node, text).final.offering(waiver, ", or pass")
         }
     }

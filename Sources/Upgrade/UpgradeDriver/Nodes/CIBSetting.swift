@@ -14,6 +14,8 @@ package enum CIBSetting: Codable, Sendable, Hashable {
     case staleCopy(resource: String, node: String, role: String)
     /// Keeps a service off a node that may have a copy of its disk.
     case unprovedDisk(resource: String, node: String)
+    /// Keeps a group where it runs. It has a set of its own, which overrides the group's stickiness and leaves it intact.
+    case stickiness(group: String)
 
     /// Nil unless it is a constraint on one resource.
     package var placement: (resource: String, node: String, role: String?)? {
@@ -21,18 +23,22 @@ package enum CIBSetting: Codable, Sendable, Hashable {
         case .location(let resource, let node, let role): (resource, node, role)
         case .staleCopy(let resource, let node, let role): (resource, node, role)
         case .unprovedDisk(let resource, let node): (resource, node, nil)
-        case .property, .standby, .parameter, .meta, .preference: nil
+        case .property, .standby, .parameter, .meta, .preference, .stickiness: nil
         }
     }
 
     /// Nil unless it is a constraint.
-    package var constraintID: String? {
+    package var constraintID: String? { if case .stickiness = self { nil } else { elementID } }
+
+    /// Nil unless it has an element of its own.
+    package var elementID: String? {
         let name: String
         switch self {
         case .location(let resource, let node, let role):
             name = "ringbridge-\(resource)-\(role == nil ? "" : "promoted-")on-\(node)"
         case .staleCopy(let resource, let node, _): name = "ringbridge-\(resource)-stale-on-\(node)"
         case .unprovedDisk(let resource, let node): name = "ringbridge-\(resource)-unproved-on-\(node)"
+        case .stickiness(let group): name = "ringbridge-\(group)-stays"
         case .preference(let node): name = "ringbridge-trial.\(node)"
         case .property, .standby, .parameter, .meta: return nil
         }
@@ -79,6 +85,15 @@ extension CIBChange {
         // `crm_resource --ban` would replace, and `--clear` remove, the administrator's own constraints.
         case .location, .preference, .staleCopy, .unprovedDisk:
             return Self.constraintCommand(value == nil ? ["--delete"] : Self.creation, constraint)
+        case .stickiness(let group):
+            let id = setting.elementID ?? ""
+            let pair = Self.element("nvpair", ["id": "\(id)-value", "name": "resource-stickiness", "value": value])
+            let set = Self.element("meta_attributes", ["id": id, "score": "INFINITY"], around: pair)
+            let (edit, xml) =
+                value == nil
+                ? ("--delete", Self.element("meta_attributes", ["id": id]))
+                : ("--modify", Self.element("group", ["id": group], around: set))
+            return ["cibadmin", edit, "--scope=resources", "--xml-text=\(xml)"]
         }
     }
 

@@ -46,10 +46,12 @@ package struct JournalEntry: Codable, Sendable {
     var names: [String]?
     /// With `write`, `reload` and `verify`: the index of the stage. In a handover: its index.
     var stage: Int?
-    /// With the steps of the failover test.
+    /// With the steps of the failover test, and of any other move between upgraded nodes.
     var move: FailoverMove?
-    /// With `carry-service`.
+    /// With the steps of a move between old nodes.
     var relocation: Relocation?
+    /// With `remember`: the services that may have our stickiness.
+    var staying: [String]?
     /// With `shift-votes`: those of each node, in the order of the upgrade.
     var votes: [Int]?
     /// With `validate`: the services that are enabled.

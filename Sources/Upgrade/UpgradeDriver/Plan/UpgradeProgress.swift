@@ -55,9 +55,10 @@ package struct UpgradeProgress: Sendable {
 
     package var hasEnded: Bool { ending != nil }
 
-    /// As if the visited node were still on its side.
-    var beforeVisit: UpgradeProgress {
+    /// In a move from cman: as if the visited node were an old one.
+    var withVisitedNodeOld: UpgradeProgress {
         var progress = self
+        if let visit { progress.upgraded.remove(visit.node) }
         progress.visit = nil
         return progress
     }

@@ -47,7 +47,7 @@ struct Step: Sendable {
     var retreats = false
     /// The updated nodes that a step of a retreat is about.
     var suspects: [String]?
-    /// For a step of the failover test.
+    /// For a step of a move between upgraded nodes.
     var move: FailoverMove?
     var relocation: Relocation?
     /// What a shift of the votes gives each node.
@@ -139,6 +139,10 @@ indirect enum Action: Sendable {
     case files(FileAction)
     /// Lets rgmanager relocate a service, unless that has local data to take along.
     case relocate(Relocation)
+    /// Takes the services with local data to where rgmanager would move them when the step's node joins or leaves.
+    case forestallFailbacks(Relocation.Event)
+    /// Keeps Pacemaker from moving a service with local data to a node that joins.
+    case makeServicesStay
     /// Journals the processes of these services, whose end a later gate awaits.
     case noteProcesses([String], on: ClusterSide)
     /// Leaves the node in service if the step's hook has found nothing to install.

@@ -130,8 +130,11 @@ extension UpgradeProgress {
         }
         if let move = cman.failover.openMove {
             return
-                "The failover test of \(move.service) is not complete, and a constraint may draw it to \(move.node). "
+                "The \(move.task) is not complete, and a constraint may draw it to \(move.node). "
                 + "\(resume), or run `ringbridge upgrade apply` to move it back."
+        }
+        if let service = cman.relocations.keys.min() {
+            return "The move of \(service) is not complete, and it may be down. \(resume)."
         }
         guard !isRetreating else { return "The retreat is not complete, and a service may be down. \(resume)." }
         guard let visit else {

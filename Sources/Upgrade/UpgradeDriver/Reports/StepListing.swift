@@ -152,6 +152,14 @@ package struct StepListing: Encodable, Sendable {
                     Command(place: .nodes, nodes: [node], command: $0.command, condition: "it has \(data)")
                 }
             }
+        case .forestallFailbacks:
+            let command = "stop the service, copy its local files, and start it on its new node after this step"
+            return [
+                Command(place: .workstation, command: command, condition: "rgmanager would move one with local data")
+            ]
+        case .makeServicesStay:
+            let condition = "it has local data; the driver then makes any failback itself, and removes this"
+            return listing([CIBChange(.stickiness(group: "GROUP"), "INFINITY")], if: condition)
         case .files(let action): return action.text.map { [Command(place: .workstation, command: $0)] } ?? []
         case .saveCIB, .skipIfIdle, .manual, .measureStorage, .markDisks, .markDisksOfMove, .reportDisks,
             .noteRestingDisks, .noteProcesses:

@@ -102,7 +102,7 @@ final class CmanPlanner {
         let parts: [() throws -> Void] = [
             refusePacemaker, chooseMethod, awaitServices, arrange, inspectNodes, inspectStorage, checkDowntime,
             measureMySQL, convert, measureServices, checkTarget, checkCluster, checkCmanClients, recordSystems,
-            refuseFailbacks, askQuestions,
+            askQuestions,
         ]
         for part in parts where !planner.hasFailed { try part() }
     }

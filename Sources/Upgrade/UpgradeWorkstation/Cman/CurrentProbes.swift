@@ -3,7 +3,7 @@ import CmanTools
 import UpgradeDriver
 
 extension CmanPlan {
-    /// Replaces the stored probes, which may be those of an earlier release. `bytes` is the plan's cluster.conf.
+    /// Replaces the stored probes and rules, which may be those of an earlier release. `bytes` is the plan's cluster.conf.
     mutating func deriveProbes(from bytes: [UInt8]) throws {
         let document = try ClusterConfDocument(bytes: bytes, file: clusterConf.name)
         let services = Dictionary(document.services.map { ($0.name, $0) }) { first, _ in first }
@@ -19,6 +19,7 @@ extension CmanPlan {
                 var service = stored
                 service.probes = legacy.probes(besides: storage, stoppedStatuses: stored.stoppedStatuses)
                 service.subjects = legacy.subjects
+                service.failback = FailbackRule(of: legacy, isCentral: document.hasCentralProcessing)
                 return service
             }
         }

@@ -1,6 +1,6 @@
 import CmanTools
 
-/// The steps that take one service to its other nodes, and back.
+/// The steps that move one service between upgraded nodes: to its other nodes and back, or to a new home.
 ///
 /// Pacemaker would start a service as soon as it has stopped, so each move holds it in between for the checks of a
 /// handover. A constraint only draws a service to a node, so Pacemaker can always recover it elsewhere. Each one
@@ -14,8 +14,20 @@ struct FailoverProcedure {
     /// See `FailoverMove`.
     let homes: [String: String]
     let followers: [String]
+    let origin: String?
     let hooks: Set<Hook>
     let settle: Double
+
+    init(
+        of service: CmanPlan.Service,
+        homes: [String: String],
+        followers: [String],
+        origin: String? = nil,
+        by method: CmanMethod
+    ) {
+        (self.service, self.homes, self.followers, self.origin) = (service, homes, followers, origin)
+        (state, hooks, settle) = (method.state, method.site.hooks, method.options.settle)
+    }
 
     var home: String { homes[service.name] ?? "" }
 
@@ -40,7 +52,10 @@ struct FailoverProcedure {
     }
 
     func returning(from node: String) -> [Step] {
-        var step = step(.returnService, "move back to \(home)", to: home)
+        var step =
+            origin == nil
+            ? step(.returnService, "move back to \(home)", to: home)
+            : step(.carryService, "move to \(home), with the local files", to: home)
         step.gates = [GateDefinition(.failback, isReady(from: node, to: home).map(\.impatient))]
         step.actions = drawingOthersHome + moving(from: node, to: home) + [.wait(arrival(.failback, at: homes))]
         step.actions += state.settlingFiles(of: movers, on: home)
@@ -62,8 +77,7 @@ struct FailoverProcedure {
         // A failure can keep a service stopped on all nodes. Only that of a stop must not be forgotten.
         let rest = [Check.restingWithoutFailedStop] + (isRunningThere ? [] : [.stopped(movers)])
         step.actions.append(.wait(GateDefinition(.failback, rest.map(\.impatient))))
-        step.actions += drawingOthersHome + [.set(drawing(service, to: holder))]
-        step.actions += service.nodes.filter { $0 != holder }.map { .set(releasing(service, from: $0)) }
+        step.actions += drawingOthersHome + drawn.map { .set(drawing($0, to: holder)) } + releasingAll(but: holder)
         step.actions += affected.map { Action.forgetFailures(group: $0.group) }.when(.pacemakerHasFailures) + starting
         let places = homes.merging(movers.map { ($0.name, holder) }) { _, new in new }
         step.actions.append(.wait(arrival(.failback, at: places, followsCleanup: true)))
@@ -71,16 +85,18 @@ struct FailoverProcedure {
         return step
     }
 
-    /// Removes every constraint that the test can have set, and lets Pacemaker run the services.
+    /// Removes every constraint that the moves can have set, and lets Pacemaker run the services.
     var clearing: Step {
         var step = step(.clearMoves, UpgradeStep.clearMoves.title, to: home)
-        step.actions = starting + service.nodes.filter { $0 != home }.map { .set(releasing(service, from: $0)) }
+        step.actions = starting + releasingAll(but: home)
         step.actions += affected.compactMap { each in homes[each.name].map { .set(releasing(each, from: $0)) } }
         return step
     }
 
-    /// Opens once the services run anywhere.
-    var endOfStarts: GateDefinition { GateDefinition(.failover, [.arrival(of: affected, at: [:])]) }
+    /// Opens once `started`, which are among the `movers`, run anywhere.
+    func endOfStarts(of started: [CmanPlan.Service]) -> GateDefinition {
+        GateDefinition(.failover, [.arrival(of: started.count == movers.count ? affected : started, at: [:])])
+    }
 
     /// In the order of their start.
     var movers: [CmanPlan.Service] {
@@ -88,6 +104,8 @@ struct FailoverProcedure {
     }
 
     private var affected: [CmanPlan.Service] { state.cman.services.filter { homes[$0.name] != nil } }
+    /// The test knows that its followers need no constraint.
+    private var drawn: [CmanPlan.Service] { origin == nil ? [service] : movers }
     private var hasStorage: Bool { movers.contains { $0.storage?.isEmpty == false } }
     private var provingDisks: [Step] { hasStorage ? state.provingDisks(of: state.handovers(of: movers)) : [] }
     private var stopping: [Action] {
@@ -104,15 +122,18 @@ struct FailoverProcedure {
 
     private func moving(from giver: String, to receiver: String) -> [Action] {
         let move = DiskMove(services: movers, from: giver, to: receiver)
-        var fallback = drawing(service, to: giver)
-        fallback.value = Self.fallbackScore
         let released = [Check.stopped(movers)] + (hasStorage ? [.sameDisks(in: move)] : [])
         var actions = state.copyingFilesAhead(of: movers, from: giver, to: receiver)
         actions += (hasStorage ? [.markDisksOfMove(move)] : []) + stopping
         actions += [.wait(GateDefinition(.release, released.map(\.impatient)))] + (hasStorage ? [.reportDisks] : [])
         actions += state.copyingFiles(of: movers, from: giver, to: receiver)
         // The constraints change only while the service is stopped, or Pacemaker would move it at once.
-        return actions + [.set(fallback), .set(drawing(service, to: receiver))] + starting
+        for each in drawn {
+            var fallback = drawing(each, to: giver)
+            fallback.value = Self.fallbackScore
+            actions += [.set(fallback), .set(drawing(each, to: receiver))]
+        }
+        return actions + starting
     }
 
     /// The files would be copied from the wrong node if Pacemaker had moved the service meanwhile.
@@ -144,9 +165,13 @@ struct FailoverProcedure {
         CIBChange(service.preference(for: node).setting, nil)
     }
 
+    private func releasingAll(but node: String) -> [Action] {
+        drawn.flatMap { each in each.nodes.filter { $0 != node }.map { .set(releasing(each, from: $0)) } }
+    }
+
     private func step(_ id: UpgradeStep, _ title: String, to node: String) -> Step {
         var step = Step(id, "\(service.name): \(title)", completedBy: [])
-        step.move = FailoverMove(service: service.name, node: node, homes: homes, followers: followers)
+        step.move = FailoverMove(service: service.name, node: node, homes: homes, followers: followers, origin: origin)
         return step
     }
 }

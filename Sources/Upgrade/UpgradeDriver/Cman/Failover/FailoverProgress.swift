@@ -1,4 +1,4 @@
-/// One move of the failover test, as the journal has it.
+/// One move between upgraded nodes, as the journal has it.
 struct FailoverMove: Codable, Sendable {
     var service: String
     var node: String
@@ -6,6 +6,13 @@ struct FailoverMove: Codable, Sendable {
     var homes: [String: String]
     /// Those of them that Pacemaker moves with it.
     var followers: [String]?
+    /// Nil in the failover test. Any other move takes the service from this node to its home, and leaves it there.
+    var origin: String?
+
+    /// Follows "the".
+    var task: String { "\(origin == nil ? "failover test" : "move") of \(service)" }
+    /// Where the service has its latest local files until it has passed on another node.
+    var start: String { origin ?? homes[service] ?? "" }
 }
 
 /// What the journal says about the failover test.
@@ -31,7 +38,7 @@ struct FailoverProgress: Sendable {
         } else {
             openMove = move
             if entry.state == .done { holder = move.node }
-            results[move.service, default: [:]][move.node] = entry.state == .done
+            if move.origin == nil { results[move.service, default: [:]][move.node] = entry.state == .done }
         }
     }
 }

@@ -17,12 +17,8 @@ struct MoveEffect {
         on sides: CmanSnapshot,
         site: any UpgradeSite
     ) throws(Obstacle) {
-        guard let before = sides.cluster.instances, let dc = sides.cluster.dc else { throw sides.cluster.noDC }
-        let query = NodeQuery.simulate([changes.map { PlannedChange($0) }])
-        let transitions = try site.ask(query, on: dc.name) { $0.asSimulation(count: 1) }[0]
-        var after = before
-        for operations in transitions { after.apply(operations, like: before) }
-        let stopped = Set(transitions.joined().filter { $0.task == .stop }.map(\.resource))
+        let before = sides.cluster.instances ?? []
+        let (after, stopped) = try sides.cluster.simulating(changes, on: site)
         let others = sides.state.cman.services.filter { $0.name != service.name }
         interrupted = others.filter { !stopped.isDisjoint(with: $0.resources) }.map(\.name)
         func node(of other: CmanPlan.Service, in instances: [ResourceInstance]) -> String? {
@@ -41,6 +37,20 @@ struct MoveEffect {
         } else if !displaced.isEmpty {
             objection = "Pacemaker would move \(Phrase.shortList(displaced)) to another node for it"
         }
+    }
+}
+
+extension ClusterSnapshot {
+    /// Where the resources would run after `changes`, and which of them would stop on the way.
+    func simulating(_ changes: [CIBChange], on site: any UpgradeSite) throws(Obstacle) -> (
+        after: [ResourceInstance], stopped: Set<String>
+    ) {
+        guard let before = instances, let dc else { throw noDC }
+        let query = NodeQuery.simulate([changes.map { PlannedChange($0) }])
+        let transitions = try site.ask(query, on: dc.name) { $0.asSimulation(count: 1) }[0]
+        var after = before
+        for operations in transitions { after.apply(operations, like: before) }
+        return (after, Set(transitions.joined().filter { $0.task == .stop }.map(\.resource)))
     }
 }
 

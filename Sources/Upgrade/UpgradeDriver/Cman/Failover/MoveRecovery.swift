@@ -1,0 +1,104 @@
+/// Runs a service again whose move between upgraded nodes has failed, or was interrupted.
+extension CmanMethod {
+    /// For the service that an earlier run has left on its way.
+    func endOpenMove() throws {
+        guard let move = state.journal.failover.openMove, let procedure = procedure(for: move) else { return }
+        var obstacles: [Obstacle] = []
+        var holder = state.journal.failover.holder ?? move.start
+        let enabled = driver.surveyCluster().nodesWithDC().first?.report.enabledResources
+        let started = procedure.movers.filter { enabled?.isSuperset(of: $0.resources) != false }
+        if let first = started.first {
+            // A start that is under way gets its usual time. Clients may have written since.
+            do {
+                holder =
+                    sides(of: try driver.waitForGate(procedure.endOfStarts(of: started))).owners[first.name] ?? holder
+            } catch let failure as DriverOutcome { obstacles = failure.seen }
+        }
+        // The return erases these failures from Pacemaker's history.
+        for obstacle in obstacles { site.report(DriverEvent(event: .notice, time: site.now, text: obstacle.sentence)) }
+        try recover(by: procedure, on: holder, goesHome: move.origin == nil, after: obstacles)
+    }
+
+    func procedure(for move: FailoverMove) -> FailoverProcedure? {
+        cman.services.first { $0.name == move.service }.map {
+            FailoverProcedure(of: $0, homes: move.homes, followers: move.followers ?? [], origin: move.origin, by: self)
+        }
+    }
+
+    func undoMove(of procedure: FailoverProcedure, after failure: DriverOutcome) throws -> DriverOutcome {
+        guard let move = state.journal.failover.openMove else { return failure }
+        var outcome = failure
+        if move.origin != nil {
+            outcome.summary = "\(move.service) could not be moved to \(move.node) with its local files:"
+        } else if state.journal.failover.nodes(of: move.service, passed: false).contains(move.node) {
+            outcome.summary = "\(move.service) has failed the failover test on \(move.node):"
+            outcome.node = move.node
+        }
+        let failedStep = driver.currentStep
+        let holder = state.journal.failover.holder ?? move.start
+        // A return that has failed is not tried again.
+        let goesHome = failure.gate != .failback && move.origin == nil && move.node != procedure.home
+        do { try recover(by: procedure, on: holder, goesHome: goesHome, after: failure.seen) } catch let second
+            as DriverOutcome
+        {
+            outcome.seen = (failure.seen + second.seen).distinct
+            outcome.remedy = second.remedy
+            return outcome
+        }
+        driver.currentStep = failedStep
+        let node = goesHome ? procedure.home : holder
+        let retry = move.origin == nil ? "run \(Self.failoverCommand)" : "repeat the command"
+        outcome.remedy = "\(move.service) runs on \(node) again. Fix the cause, then \(retry)."
+        return outcome
+    }
+
+    private func recover(
+        by procedure: FailoverProcedure,
+        on holder: String,
+        goesHome: Bool,
+        after obstacles: [Obstacle]
+    )
+        throws
+    {
+        try settle(procedure, on: holder, after: obstacles)
+        if goesHome, holder != procedure.home {
+            do { try driver.run(procedure.returning(from: holder)) } catch var failure as DriverOutcome {
+                let failedStep = driver.currentStep
+                try recover(by: procedure, on: holder, goesHome: false, after: failure.seen)
+                driver.currentStep = failedStep
+                failure.summary = "\(procedure.service.name) has not returned to \(procedure.home):"
+                failure.remedy = "It stays on \(holder). Fix the cause, and repeat the command."
+                throw failure
+            }
+        }
+        try driver.run([procedure.clearing])
+    }
+
+    private func settle(_ procedure: FailoverProcedure, on holder: String, after obstacles: [Obstacle]) throws {
+        let owners = sides(of: driver.surveyCluster()).owners
+        let isRunning = procedure.movers.allSatisfy { owners[$0.name] == holder }
+        do {
+            try driver.run([procedure.settling(on: holder, isRunningThere: isRunning, after: obstacles)])
+        } catch var failure as DriverOutcome {
+            let name = procedure.service.name
+            let blocked = driver.surveyCluster().failedStops
+            failure.summary = "\(name) has not returned to \(holder):"
+            let remains = failure.seen.contains {
+                [.stoppedByPacemaker, .stopKnown].contains($0.check) && !$0.isMissingAnswer
+            }
+            guard blocked.isEmpty, !remains else {
+                failure.seen = (failure.seen + blocked).distinct
+                failure.remedy =
+                    "\(name) stays down, or it could run twice. Afterwards, repeat the command to start it."
+                throw failure
+            }
+            let failedStep = driver.currentStep
+            try driver.run([procedure.clearing])
+            driver.currentStep = failedStep
+            failure.remedy =
+                "The constraints of the move are removed, so Pacemaker may run \(name) on any of its nodes.\n"
+                + "Fix the cause, run `crm_resource --cleanup` on a node, and repeat the command."
+            throw failure
+        }
+    }
+}

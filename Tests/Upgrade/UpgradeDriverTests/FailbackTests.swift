@@ -1,0 +1,122 @@
+import CmanTools
+import TestSupport
+import Testing
+import UpgradeModel
+
+@testable import ModelClusters
+@testable import UpgradeDriver
+
+/// No node that joins or leaves makes a manager move the service db without its ledger.
+@Suite struct FailbackTests {
+    private static let refusal = Obstacle(.stepFailed, "no room")
+
+    /// db goes to Pacemaker once one node is upgraded, and its domain prefers `favourite`.
+    private static func shop(
+        _ method: UpgradePlan.Method = .cutover,
+        size: Int = 3,
+        preferring favourite: String,
+        isCentral: Bool = false
+    ) -> Shop {
+        let shop = Shop(method, size: size)
+        if method == .cutover { shop.cluster.plan.cman?.handovers[0].position = 1 }
+        shop.cluster.placement.favourites["db"] = favourite
+        shop.cluster.oldSide.hasCentralProcessing = isCentral
+        let rule = FailbackRule(priorities: [favourite: 1], followsEveryEvent: isCentral)
+        shop.cluster.editServices { if $0.group == "db" { $0.failback = rule } }
+        return shop
+    }
+
+    private static let layouts = [(UpgradePlan.Method.cutover, 3), (.cutover, 4), (.bridge, 5)].flatMap {
+        method,
+        size in
+        (1...size).map { (method, size, "n\($0)") }
+    }
+
+    @Test(arguments: layouts, [false, true])
+    func aServiceEndsOnItsFavouriteWithEveryOrder(layout: (UpgradePlan.Method, Int, String), isCentral: Bool) throws {
+        for rollsBack in [false, true] {
+            let shop = Self.shop(layout.0, size: layout.1, preferring: layout.2, isCentral: isCentral)
+            try #require(try shop.handOver().reason == .pointOfNoReturn)
+            let outcome =
+                try rollsBack ? shop.cluster.driver().rollBack(nil) : shop.cluster.driver(passing: true).apply()
+            #expect(outcome.exitStatus == 0, "\(outcome.text)")
+            shop.expectService(onNew: !rollsBack)
+            guard !rollsBack else { continue }
+            #expect(shop.owner?.node == layout.2)
+            #expect(shop.cluster.placement.sticky.isEmpty)
+            #expect(shop.cluster.placement.preferences.isEmpty)
+        }
+    }
+
+    @Test func aServiceWithoutDataIsLeftToItsManager() throws {
+        let shop = Self.shop(preferring: "n2")
+        shop.records.summary = LocalFileSummary(hasData: false)
+        try #require(try shop.handOver().reason == .pointOfNoReturn)
+        #expect(shop.owner?.node == "n2")
+        #expect(try shop.cluster.driver().rollBack(nil).outcome == .rolledBack)
+        #expect(!shop.cluster.journal.contains { $0.step == .carryService || $0.staying != nil })
+    }
+
+    /// With n2, Pacemaker's failback and the way off that node in a rollback are tried; with n1, rgmanager's.
+    @Test(.slow, arguments: [("n2", false), ("n2", true), ("n1", true)])
+    func aDriverMayDieAnywhere(favourite: String, inRollback: Bool) throws {
+        for life in (0...400).lazilySampled {
+            let shop = Self.shop(preferring: favourite)
+            try #require(try shop.cluster.driver().apply().reason == .firstNode)
+            if inRollback { try shop.handOver() }
+            shop.cluster.life = life
+            _ = try? inRollback ? shop.cluster.driver().rollBack(nil) : shop.cluster.driver().apply()
+            guard shop.cluster.life < 0 else { return }
+            shop.cluster.life = .max
+            let rollsBack = inRollback || life.isMultiple(of: 3)
+            let outcome = try shop.cluster.insist { try rollsBack ? $0.rollBack(nil) : $0.apply() }
+            #expect(outcome.exitStatus == 0, "\(life): \(outcome.text)")
+            shop.expectService(onNew: !rollsBack)
+        }
+        Issue.record("the run does not end")
+    }
+
+    @Test func aFailbackThatFailsLeavesTheServiceOnItsNode() throws {
+        for failsToCopy in [false, true] {
+            let shop = Self.shop(preferring: "n2")
+            let receiver = FileHost("n2", isNew: true)
+            shop.records.willCopy = { if failsToCopy, $0 == receiver, $1 { throw Self.refusal } }
+            if !failsToCopy { shop.cluster.placement.faults[.init("db", on: "n2")] = .failedStart }
+            let outcome = try shop.handOver()
+            #expect(outcome.remedy?.contains("service:db runs on n1 again") == true, "\(outcome.text)")
+            #expect(shop.owner?.node == "n1")
+            shop.records.willCopy = { _, _ in }
+            shop.cluster.placement.faults = [:]
+            let repeated = try shop.cluster.driver().apply()
+            #expect(repeated.reason == .pointOfNoReturn, "\(repeated.text)")
+            #expect(shop.owner == receiver)
+            shop.expectService(onNew: true)
+        }
+    }
+
+    @Test func aNodeWhoseRgmanagerDoesNotStartKeepsNoServiceDown() throws {
+        let shop = Self.shop(preferring: "n1")
+        try #require(try shop.handOver().reason == .pointOfNoReturn)
+        shop.cluster.interceptor = { node, request in
+            guard node.name == "n1", case .change(.shell(.start([.rgmanager]))) = request else { return nil }
+            return .failure(Self.refusal)
+        }
+        let outcome = try shop.cluster.driver().rollBack(nil)
+        #expect(outcome.remedy?.contains("service:db runs on") == true, "\(outcome.text)")
+        shop.expectService(onNew: false)
+        shop.cluster.interceptor = { _, _ in nil }
+        #expect(try shop.cluster.driver().rollBack(nil).outcome == .rolledBack)
+        #expect(shop.owner?.node == "n1")
+        shop.expectService(onNew: false)
+    }
+
+    @Test func aRollbackCanGoOnWithoutAMoveThatFails() throws {
+        let shop = Self.shop(preferring: "n2")
+        try #require(try shop.handOver().reason == .pointOfNoReturn)
+        shop.records.willCopy = { if $0.isNew && $1 { throw Self.refusal } }
+        let waiver = CmanMethod.waiver(ofFailover: ModelRecords.service)
+        #expect(try shop.cluster.driver().rollBack(nil).remedy?.contains(waiver.option) == true)
+        shop.expectService(onNew: true)
+        #expect(try shop.cluster.driver { $0.accepted = Waivers([waiver]) }.rollBack(nil).outcome == .rolledBack)
+    }
+}
