@@ -110,6 +110,17 @@ import UpgradeModel
         shop.expectService(onNew: false)
     }
 
+    @Test func aNodeThatRefusesTheStartKeepsNoServiceDown() throws {
+        let shop = Self.shop(preferring: "n1")
+        try #require(try shop.handOver().reason == .pointOfNoReturn)
+        shop.cluster.interceptor = { node, request in
+            guard node.name == "n1", case .change(.shell(.enable)) = request else { return nil }
+            return .failure(Self.refusal)
+        }
+        #expect(try shop.cluster.driver().rollBack(nil).outcome == .rolledBack)
+        shop.expectService(onNew: false)
+    }
+
     @Test func aRollbackCanGoOnWithoutAMoveThatFails() throws {
         let shop = Self.shop(preferring: "n2")
         try #require(try shop.handOver().reason == .pointOfNoReturn)

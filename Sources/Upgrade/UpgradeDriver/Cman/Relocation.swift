@@ -102,27 +102,39 @@ extension CmanMethod {
         driver.currentStep = outer
     }
 
-    /// One that fails to start keeps no other down. rgmanager first tries the node on which the command runs.
+    /// One that fails to start keeps no other down.
     private func start(_ services: [Carried], on node: KeyPath<Relocation, String>) throws {
         var failure: DriverOutcome?
         for each in services {
-            let name = each.service.name
-            let started = Check.startedByRgmanager.variant {
-                let obstacle = Obstacle(.outage, "rgmanager has not started \(name): read its log")
-                return try $0.sides.oldOwner(of: name) == nil ? [obstacle] : []
-            }
-            let actions: [Action] = [
-                .send(
-                    .shell(.enable(service: cman.toolName(of: each.service))),
-                    to: .nodes([each.move[keyPath: node]])
-                ),
-                .wait(GateDefinition(.recover, [started])), files(.settle, each),
-            ]
-            do { try driver.run([step(.carryService, of: each, actions)]) } catch let outcome as DriverOutcome {
+            do { try start(each, on: each.move[keyPath: node]) } catch let outcome as DriverOutcome {
                 failure = failure ?? outcome
             }
         }
         if let failure { throw failure }
+    }
+
+    /// rgmanager first tries the node on which the command runs. With central processing, it chooses for itself, and an
+    /// rgmanager that has just started may not reach the one that decides.
+    private func start(_ carried: Carried, on node: String) throws {
+        let (service, move) = carried
+        let sender = move.event == .join && service.failback?.followsEveryEvent == true ? move.giver : node
+        let started = Check.startedByRgmanager.variant {
+            let obstacle = Obstacle(.outage, "rgmanager has not started \(service.name): read its log")
+            return try $0.sides.oldOwner(of: service.name) == nil ? [obstacle] : []
+        }
+        let actions: [Action] = [
+            .send(.shell(.enable(service: cman.toolName(of: service))), to: .nodes([sender])),
+            .wait(GateDefinition(.recover, [started])), files(.settle, carried),
+        ]
+        do { try driver.run([step(.carryService, of: carried, actions)]) } catch let refusal as DriverOutcome {
+            guard refusal.gate == nil, sender != move.giver, !state.journal.fencedNodes.contains(move.giver) else {
+                throw refusal
+            }
+            for obstacle in refusal.seen {
+                site.report(DriverEvent(event: .notice, time: site.now, text: obstacle.sentence))
+            }
+            try start(carried, on: move.giver)
+        }
     }
 
     private func stopping(_ carried: Carried) -> [Action] {
