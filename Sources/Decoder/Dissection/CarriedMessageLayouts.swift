@@ -30,7 +30,7 @@ public final class CarriedMessageLayouts: Sendable {
 
         mutating func message<Layout: WireStructure>(
             _ row: ServiceMessageRow,
-            _ body: (@Sendable (Layout) -> ServiceMessage.Body)?,
+            _ body: @escaping @Sendable (Layout) -> ServiceMessage.Body,
             _ layout: @escaping @Sendable (ServiceMessageBytes) -> Layout
         ) {
             walks.append { bytes, dissector in

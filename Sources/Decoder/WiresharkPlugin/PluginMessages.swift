@@ -147,7 +147,7 @@ struct PluginMessages {
 
         mutating func message<Layout: WireStructure>(
             _ row: ServiceMessageRow,
-            _ body: (@Sendable (Layout) -> ServiceMessage.Body)?,
+            _ body: @escaping @Sendable (Layout) -> ServiceMessage.Body,
             _ layout: @escaping @Sendable (ServiceMessageBytes) -> Layout
         ) {
             makers.append { layout($0) }

@@ -37,7 +37,7 @@ struct TotemDissector {
     private var conversations = TotemConversations()
     private var opener: SecurityOpener
 
-    /// `keys` are tried on encrypted packets, and `layouts` defines the known messages.
+    /// `keys` are tried on encrypted packets.
     init(keys: [SecurityKey]) {
         carried = CarriedMessageDissector()
         opener = SecurityOpener(keys: keys)

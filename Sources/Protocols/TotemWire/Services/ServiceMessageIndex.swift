@@ -45,10 +45,9 @@ public struct ServiceMessageIndex: Sendable {
 
         mutating func message<Layout: WireStructure>(
             _ row: ServiceMessageRow,
-            _ body: (@Sendable (Layout) -> ServiceMessage.Body)?,
+            _ body: @escaping @Sendable (Layout) -> ServiceMessage.Body,
             _ layout: @escaping @Sendable (ServiceMessageBytes) -> Layout
         ) {
-            guard let body else { preconditionFailure("\(row.name) has no case of ServiceMessage.Body") }
             rows.append(row)
             bodies.append { body(layout($0)) }
         }

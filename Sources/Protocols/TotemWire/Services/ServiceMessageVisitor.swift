@@ -7,7 +7,7 @@ public protocol ServiceMessageVisitor {
     /// into a case of `ServiceMessage.Body`.
     mutating func message<Layout: WireStructure>(
         _ row: ServiceMessageRow,
-        _ body: (@Sendable (Layout) -> ServiceMessage.Body)?,
+        _ body: @escaping @Sendable (Layout) -> ServiceMessage.Body,
         _ layout: @escaping @Sendable (ServiceMessageBytes) -> Layout
     )
 }
