@@ -219,7 +219,7 @@ public struct RelayEngine: Sendable {
             let greeting = try RelayGreeting(reading: datagram)
             let rest = UnsafeRawBufferPointer(rebasing: datagram.dropFirst(GreetingExtension.offset))
             let isNew =
-                rest.isEmpty
+                rest.isEmpty && path == .relayPort
                 ? neighbours.receive(outdated: greeting, from: node, at: now, into: &effects)
                 : neighbours.receive(
                     greeting,
