@@ -13,20 +13,6 @@ package struct CIBElement: Equatable {
         self.children = children
     }
 
-    private final class Builder: XMLElementHandler {
-        var open = [CIBElement(name: "", attributes: [:])]
-
-        func begin(_ element: String, attributes: [String: String], line: Int) -> Bool {
-            open.append(CIBElement(name: element, attributes: attributes))
-            return true
-        }
-
-        func end() {
-            let element = open.removeLast()
-            open[open.count - 1].children.append(element)
-        }
-    }
-
     package subscript(attribute: String) -> String? { attributes[attribute] }
 
     /// This element or the first one below it for which `matches` holds.
@@ -54,10 +40,15 @@ package struct CIBElement: Equatable {
 
 extension CIBElement {
     package init(_ text: String) throws(UnreadableOutput) {
-        let builder = Builder()
-        guard (try? XMLElements.read(text, builder)) != nil, let root = builder.open[0].children.first else {
+        guard let root = try? SourceElement(parsing: Array(text.utf8), as: .utf8, file: "") else {
             throw UnreadableOutput(of: "a Pacemaker tool")
         }
-        self = root
+        self.init(source: root)
+    }
+
+    /// Leaves out the places in the file, so that equal content compares equal.
+    private init(source: SourceElement) {
+        let children = source.children.map { CIBElement(source: $0) }
+        self.init(name: source.name, attributes: source.attributes, children: children)
     }
 }
