@@ -517,8 +517,8 @@ Part.upgrade.module("ModelClusters", ["Applications", "CmanTools", "UpgradeDrive
 Part.upgrade.module(
     "UpgradeAgent",
     [
-        "Applications", "BridgeStatusAPI", "Bridging", "CCrypto", "Captures", "ClusterTransport", "CmanTools",
-        "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Preflight",
+        "Applications", "BridgeStatusAPI", "Bridging", "CCrypto", "CLinuxNet", "Captures", "ClusterTransport",
+        "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Preflight",
         "PreflightKit", "RelayConfiguration", "RelayStatusAPI", "Reporting", "StatusQueries", "TotemNode",
         "TotemSecurity", "TotemWire", "UpgradeDriver", "UpgradeModel", "WireFormat",
     ],

@@ -632,6 +632,16 @@ int linuxnet_entry_open(int directory, const char *name) {
     return descriptor < 0 ? -errno : descriptor;
 }
 
+int linuxnet_time_parse(const char *text, const char *format, int64_t *seconds) {
+    struct tm fields = {.tm_isdst = -1};
+    const char *end = strptime(text, format, &fields);
+    if (!end || *end) return -EINVAL;
+    // timegm resets it.
+    long offset = fields.tm_gmtoff;
+    *seconds = strstr(format, "%z") ? timegm(&fields) - offset : mktime(&fields);
+    return 0;
+}
+
 void linuxnet_process_name(const char *name) {
     prctl(PR_SET_NAME, name);
 }

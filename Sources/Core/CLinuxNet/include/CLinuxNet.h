@@ -234,6 +234,9 @@ int linuxnet_memory_lock(void);
 /// Opens the entry `name` of a directory without following it if it is a link, and without access to its content (O_PATH).
 int linuxnet_entry_open(int directory, const char *name);
 
+/// Reads all of `text` with strptime(3), into seconds since 1970. Unless `format` has `%z`, the time is local.
+int linuxnet_time_parse(const char *text, const char *format, int64_t *seconds);
+
 /// Sets the name that ps(1) shows for the calling thread.
 void linuxnet_process_name(const char *name);
 
