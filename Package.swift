@@ -360,7 +360,7 @@ Part.simulator.tests(
 Part.decoder.cModule("CCompat")
 Part.decoder.module(
     "Dissection",
-    ["CBzip2", "Captures", "CmanWire", "TotemSecurity", "TotemWire", "WireFormat"],
+    ["CBzip2", "Captures", "CmanWire", "Reporting", "TotemSecurity", "TotemWire", "WireFormat"],
     heat: .hot
 )
 Part.decoder.module(
@@ -393,11 +393,7 @@ Part.decoder.module(
     "RecorderProgram",
     ["Captures", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "TotemWire", logging]
 )
-Part.decoder.module(
-    "WiresharkPlugin",
-    ["CmanWire", "Dissection", "TotemWire", "WireFormat"],
-    embedsFiles: true
-)
+Part.decoder.module("WiresharkPlugin", ["CmanWire", "Dissection", "TotemWire", "WireFormat"], embedsFiles: true)
 
 Part.decoder.testSupport(
     "DaemonReplay",

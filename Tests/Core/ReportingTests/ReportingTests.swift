@@ -9,6 +9,7 @@ import Testing
 
     @Test func columnsThatDoNotFitAreDroppedFromTheRight() {
         let rows = [["node", "id", "address"], ["a", "1", "192.0.2.1"]]
+        #expect(TextTable.lines([["10", "1"], ["2", "30"]], numbers: [0, 1]) == ["10   1", " 2  30"])
         #expect(TextTable.lines(rows, width: 10) == ["node  id", "a     1"])
         #expect(TextTable.lines(rows, width: 1, keeping: 2) == ["node  id", "a     1"])
     }

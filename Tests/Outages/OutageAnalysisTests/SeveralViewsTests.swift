@@ -1,6 +1,7 @@
 import Captures
 import ClusterLogs
 import Dissection
+import Reporting
 import TestSupport
 import Testing
 import TotemSecurity

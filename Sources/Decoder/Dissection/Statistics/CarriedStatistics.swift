@@ -1,3 +1,5 @@
+import Reporting
+
 /// Messages that packets complete above the outer protocol, by name and sender (`-z carried`).
 public struct CarriedStatistics: PacketStatistics {
     private struct Key: CountingKey {
@@ -32,7 +34,7 @@ public struct CarriedStatistics: PacketStatistics {
             lines.add([table.keys[place].message.name, "\(table.keys[place].sender)", "\(table.values[place])"])
         }
         text.append("Carried messages\n")
-        lines.append(to: &text)
+        text.append(lines.text)
         text.append(refused: table.refused)
     }
 }

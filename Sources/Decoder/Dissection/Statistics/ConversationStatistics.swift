@@ -1,4 +1,5 @@
 import Captures
+import Reporting
 import WireFormat
 
 /// Packets and bytes between two endpoints in each direction, with their times (`-z conversations`). Frames without IP
@@ -74,7 +75,7 @@ public struct ConversationStatistics: PacketStatistics {
             ])
         }
         text.append("Conversations, in seconds since the first frame\n")
-        lines.append(to: &text)
+        text.append(lines.text)
         text.append(refused: table.refused)
     }
 

@@ -1,3 +1,5 @@
+import Reporting
+
 /// Packets and bytes by sender's node id and by message (`-z nodes`). Packets without a node id are not counted.
 public struct NodeStatistics: PacketStatistics {
     private struct Key: CountingKey {
@@ -35,7 +37,7 @@ public struct NodeStatistics: PacketStatistics {
             }
         }
         text.append("Packets by node\n")
-        lines.append(to: &text)
+        text.append(lines.text)
         text.append(refused: table.refused)
     }
 }

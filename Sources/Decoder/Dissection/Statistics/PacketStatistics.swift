@@ -116,36 +116,6 @@ struct MessageKey: CountingKey {
     }
 }
 
-/// Lines of columns that are as wide as their widest entry.
-package struct TextTable {
-    /// The headings, followed by the rows.
-    package private(set) var rows: [[String]] = []
-    /// The right-aligned columns.
-    package let numbers: Set<Int>
-
-    /// A table with `headings`, in which the columns in `numbers` are right-aligned.
-    package init(_ headings: [String], numbers: Set<Int>) {
-        rows = [headings]
-        self.numbers = numbers
-    }
-
-    package mutating func add(_ row: [String]) { rows.append(row) }
-
-    package func append(to text: inout TextBuffer) {
-        let columns = rows[0].indices
-        let widths = columns.map { column in rows.map { $0[column].count }.max() ?? 0 }
-        for row in rows {
-            for column in columns {
-                let space = String(repeating: " ", count: widths[column] - row[column].count)
-                let isLast = column == columns.last
-                text.append(numbers.contains(column) ? space + row[column] : row[column] + (isLast ? "" : space))
-                if !isLast { text.append("  ") }
-            }
-            text.append("\n")
-        }
-    }
-}
-
 extension TextBuffer {
     /// Appends the count of packets that did not fit in a table.
     mutating func append(refused: PacketCount) {

@@ -1,3 +1,5 @@
+import Reporting
+
 /// Packets and bytes by dialect and message (`-z types`).
 public struct TypeStatistics: PacketStatistics {
     private var table = BoundedTable<MessageKey, PacketCount>(limit: 1024)
@@ -23,7 +25,7 @@ public struct TypeStatistics: PacketStatistics {
         }
         lines.add(["total", "", "\(total.packets)", "\(total.bytes)"])
         text.append("Packets by type\n")
-        lines.append(to: &text)
+        text.append(lines.text)
         text.append(refused: table.refused)
     }
 }

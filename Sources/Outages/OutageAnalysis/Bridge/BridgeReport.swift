@@ -1,7 +1,6 @@
 import Crossing
 import Dissection
-
-import struct Dissection.TextTable
+import Reporting
 
 extension AnalysisReport {
     /// The two sides of a bridged cluster.

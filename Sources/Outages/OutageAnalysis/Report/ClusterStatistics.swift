@@ -1,4 +1,5 @@
 import Dissection
+import Reporting
 
 /// Tables of cluster activity (`-z ring`, `-z links`, `-z members`), as opposed to those that count packets.
 public struct ClusterStatistics: PacketStatistics {
@@ -130,7 +131,7 @@ public struct ClusterStatistics: PacketStatistics {
             if last.end != .max, last.rows < Self.rowLimit { last.endInterval(interval) }
             text.append(kind == .links ? "Links of knet" : "Token and messages")
             text.append(", every \(Wording.duration(interval)), in seconds since the first frame\n")
-            last.table.append(to: &text)
+            text.append(last.table.text)
             if last.rows >= Self.rowLimit { text.append("and more intervals, for which the table has no room\n") }
             return appendKeyAdvice(to: &text)
         }

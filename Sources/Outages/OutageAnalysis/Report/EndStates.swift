@@ -2,8 +2,6 @@ import ClusterLogs
 import Dissection
 import Reporting
 
-import struct Dissection.TextTable
-
 extension AnalysisReport {
     public enum Verdict: String, Encodable, Sendable {
         /// The logs of all members show that each node and service runs, or was stopped on purpose.

@@ -1,8 +1,6 @@
 import Dissection
 import Reporting
 
-import struct Dissection.TextTable
-
 extension AnalysisReport {
     /// Without `listsAllLines`, the text has at most `lineLimit` log lines, from `margin` seconds around each incident.
     private static let lineLimit = 200
@@ -196,7 +194,7 @@ extension AnalysisReport {
 
         func append(to text: inout TextBuffer) {
             text.append("\n\(title)\n")
-            table.append(to: &text)
+            text.append(table.text)
             if let remark { text.append("\(remark)\n") }
         }
     }

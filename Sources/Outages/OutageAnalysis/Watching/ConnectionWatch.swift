@@ -1,8 +1,7 @@
 import Captures
 import Dissection
+import Reporting
 import WireFormat
-
-import struct Dissection.TextTable
 
 /// Counts the TCP connections of RHEL 4's ccsd and rgmanager, and how they ended.
 struct ConnectionWatch {
