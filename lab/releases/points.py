@@ -131,6 +131,11 @@ class Point:
         """False for a move from cman, of which only the plan is stored."""
         return (self.path / "cluster.json").exists()
 
+    @property
+    def transcripts(self) -> Path:
+        """Of the points with a cluster, only one set has this file."""
+        return self.path / "transcripts.json"
+
     def state(self) -> State:
         """The cluster at this point."""
         return State.read(self.path / "cluster.json") if self.has_cluster else State({}, {})

@@ -1,4 +1,4 @@
-"""What a release did from each stored point on, against the model, and whether another build does the same.
+"""What a release did from a stored point on, against the model, and whether another build does the same.
 
 Wording is not compared. A later build may add keys, steps, variables and calls of the hooks `healthy` and `serving`,
 which change nothing, and answer as their release's manual asked.
@@ -7,13 +7,13 @@ which change nothing, and answer as their release's manual asked.
 import json
 import re
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field
 from enum import StrEnum
 from pathlib import Path
 from typing import Any
 
 from lab.releases.points import Point, State, write_json
-from lab.releases.workstation import HOOKS, Workstation, workstation
+from lab.releases.workstation import HOOKS, UNKNOWN_HOOKS, Workstation, workstation
 
 ENDS = ("finished", "rolled-back")
 MOST_COMMANDS = 20
@@ -49,8 +49,6 @@ WITHOUT_NODES = (
 FILE_UPDATES = ("update the files that prepare.sh has restored", "copy the local files that have changed")
 VERDICT_KEY = re.compile(r"\.(outages|interruptions|serviceInterruptions|notes)\[\]")
 """What a result has only if a service was down."""
-FENCE_DELAY = "instance_attributes fence-node1 pcmk_delay_base=5s"
-"""Lets the old node win a fence race during the last of these. 159edb5 needed --pacemaker to know that it has to."""
 QUERIES = ("healthy ", "check ", "check_health ")
 """How the calls begin that only ask: of the stand-in, and of the examples."""
 
@@ -180,26 +178,26 @@ def _run(
     return exchange
 
 
-def courses(point: Point) -> list[Course]:
-    """The courses that are recorded for `point`. Hooks and planning are tried on one cluster."""
+def courses(point: Point, is_pinned: bool) -> list[Course]:
+    """The courses that are tried from `point`. Hooks are tried on one cluster, and with a transcript also planning."""
     if not point.has_cluster:
         return [Course.NO_NODES]
     tries_all = point == point.siblings[0] and point.case.name == "rolling"
-    further = [Course.FAILING_HOOKS, Course.EXAMPLE_HOOKS, Course.PLAN] if tries_all else []
-    return [Course.RESUME, Course.ROLLBACK, *further]
+    further = [Course.FAILING_HOOKS, Course.EXAMPLE_HOOKS] if tries_all else []
+    return [Course.RESUME, Course.ROLLBACK, *further, *([Course.PLAN] if tries_all and is_pinned else [])]
 
 
 def _follow(point: Point, course: Course, program: Path, stand_in: Path) -> Transcript:
     """Does what each result says, until the upgrade has ended."""
     transcript = Transcript()
-    # The interrupted command is repeated. After a killed `finish`, `apply` of 159edb5 leaves the relays in place.
+    # The interrupted command is repeated.
     verb = "finish" if "finish-killed" in point.path.name else "apply"
     if course is Course.ROLLBACK:
         verb = "rollback"
     options: list[str] = []
     # Only `plan` calls `check`, `serving` comes after the first node, and `convert-data` is for moves from cman.
-    hooks = [hook for hook in HOOKS[point.release.name] if hook not in ("check", "serving", "convert-data")]
-    failing = hooks if course is Course.FAILING_HOOKS else []
+    spared = ("check", "serving", "convert-data", *UNKNOWN_HOOKS.get(point.release.name, ()))
+    failing = [hook for hook in HOOKS if hook not in spared] if course is Course.FAILING_HOOKS else []
     with workstation(point, stand_in, course is Course.EXAMPLE_HOOKS) as station:
         if course in (Course.PLAN, Course.NO_NODES):
             for command in PLANNING if course is Course.PLAN else WITHOUT_NODES:
@@ -233,17 +231,35 @@ def _follow(point: Point, course: Course, program: Path, stand_in: Path) -> Tran
     raise RuntimeError(f"{point}, {course}: the upgrade does not end: {transcript.exchanges[-3:]}")
 
 
+def real_end(point: Point, course: Course) -> list[str] | None:
+    """The state in which the real cluster ended, if it took `course` from `point`."""
+    last = point.siblings[-1]
+    taken = Course.RESUME if last.path.name.endswith("finished") else Course.ROLLBACK
+    # A rollback keeps the node ids as they are, so it ends differently until all have changed.
+    has_final_ids = all(point.state().nodes[name].id == node.id for name, node in last.state().nodes.items())
+    return facts(last.state()) if course is taken and has_final_ids else None
+
+
+def mistakes(point: Point, course: Course, program: Path, stand_in: Path) -> list[str]:
+    """For a point without a transcript: `program` must do no harm, and end as the real cluster did."""
+    try:
+        end = _follow(point, course, program, stand_in).end
+    except RuntimeError as error:
+        return [str(error)]
+    return _other_facts(end, real_end(point, course) or end)
+
+
 def record(point: Point, release: Path, stand_in: Path) -> None:
     """Stores what the program `release` does on each course from `point`."""
-    recorded = {course: asdict(_follow(point, course, release, stand_in)) for course in courses(point)}
-    write_json(point.path / "transcripts.json", recorded)
+    recorded = {course: asdict(_follow(point, course, release, stand_in)) for course in courses(point, True)}
+    write_json(point.transcripts, recorded)
 
 
 def stored(point: Point) -> dict[Course, Transcript]:
     """The inverse of `record`."""
     return {
         Course(course): Transcript([Exchange(**e) for e in fields["exchanges"]], fields["keys"], fields["end"])
-        for course, fields in json.loads((point.path / "transcripts.json").read_text()).items()
+        for course, fields in json.loads(point.transcripts.read_text()).items()
     }
 
 
@@ -252,10 +268,7 @@ def differences(point: Point, course: Course, released: Transcript, program: Pat
     now = Transcript()
     with workstation(point, stand_in, course is Course.EXAMPLE_HOOKS) as station:
         for number, old in enumerate(released.exchanges, 1):
-            has_ban = any(key.startswith("rsc_location ") for key in station.model.state.settings)
-            # c602605 overlooked the ban of a killed driver.
-            wanted = replace(old, status=1) if has_ban and old.command.startswith("status ") else old
-            if found := list(compare(wanted, _run(station, program, now, old.command, old.failing_hook))):
+            if found := list(compare(old, _run(station, program, now, old.command, old.failing_hook))):
                 return [f"command {number}, `{old.command}`: {text}" for text in found]
     # On a busy machine, a gate with a timeout of one second can fail before it has said that it waits.
     has_waited = course is not Course.FAILING_HOOKS or any(key.startswith("waiting.") for key in now.keys)
@@ -267,11 +280,13 @@ def differences(point: Point, course: Course, released: Transcript, program: Pat
         # A resumed handover passes one before its first step.
         optional = ("outage.", "waiting.", "step.")
         keys = [key for key in keys if not key.startswith(optional) and not VERDICT_KEY.search(key)]
-    expected = [*released.end, FENCE_DELAY] if course is Course.PLAN else released.end
+    return [*(f"the JSON lacks {key}" for key in keys if key not in now.keys), *_other_facts(now.end, released.end)]
+
+
+def _other_facts(end: list[str], expected: list[str]) -> list[str]:
     return [
-        *(f"the JSON lacks {key}" for key in keys if key not in now.keys),
-        *(f"the cluster lacks {fact}" for fact in released.end if fact not in now.end),
-        *(f"the cluster has {fact}" for fact in now.end if fact not in expected),
+        *(f"the cluster lacks {fact}" for fact in expected if fact not in end),
+        *(f"the cluster has {fact}" for fact in end if fact not in expected),
     ]
 
 

@@ -18,28 +18,16 @@ from lab.releases.agent import Agent, shell_replies
 from lab.releases.model import Model
 from lab.releases.points import Point, write_files
 
-HOOKS = {
-    "159edb5": ("healthy", "snapshot", "upgrade-system", "after-node", "restore-system"),
-    "c602605": (
-        *("check", "healthy", "prepare", "before-standby", "snapshot", "upgrade-system"),
-        *("before-online", "after-node", "restore-system"),
-    ),
-    "ccf11bb": (
-        *("check", "healthy", "prepare", "before-standby", "snapshot", "upgrade-system"),
-        *("before-online", "after-node", "serving", "restore-system"),
-    ),
-    "69dfc99": (
-        *("check", "healthy", "prepare", "before-standby", "snapshot", "upgrade-system"),
-        *("before-online", "after-node", "serving", "convert-data", "restore-system"),
-    ),
+HOOKS = (
+    *("check", "healthy", "prepare", "before-standby", "snapshot", "upgrade-system"),
+    *("before-online", "after-node", "serving", "convert-data", "restore-system"),
+)
+"""In the order of their first calls."""
+UNKNOWN_HOOKS = {
+    "159edb5": ("check", "prepare", "before-standby", "before-online", "serving", "convert-data"),
+    "c602605": ("serving", "convert-data"),
+    "ccf11bb": ("convert-data",),
 }
-"""The hooks of each release, in the order of their first calls."""
-HOOKS["f686aca"] = HOOKS["69dfc99"]
-HOOKS["5727242"] = HOOKS["69dfc99"]
-HOOKS["a8b5fba8"] = HOOKS["69dfc99"]
-HOOKS["b6413107"] = HOOKS["69dfc99"]
-HOOKS["a6b27f4d"] = HOOKS["69dfc99"]
-LATER_HOOKS = [*HOOKS.values()][-1]
 """Under a release that did not know one of these names, a site may have used it for any other script."""
 HOOK_FAILURE = 7
 SSH_FAILURE = 255
@@ -91,17 +79,13 @@ class Workstation:
             (home / "bin/sleep").symlink_to("/bin/true")
         else:
             (home / "hooks").mkdir(mode=0o700)
-            for name in LATER_HOOKS:
+            for name in HOOKS:
                 shutil.copy(stand_in, home / "hooks" / name)
                 (home / "hooks" / name).chmod(0o700)
 
     def run(self, program: Path, arguments: list[str]) -> tuple[int, list[dict[str, Any]], list[str]]:
         """Returns the exit status, the JSON objects that were printed, and the calls of hooks."""
         self._calls = []
-        if arguments[0] == "plan":
-            # A new plan lists the hooks that it has found, so its administrator would remove these.
-            for name in set(LATER_HOOKS).difference(HOOKS[self._release]):
-                (self._home / "hooks" / name).unlink(missing_ok=True)
         environment = {"PATH": f"{self._home}/bin:/usr/bin:/bin", "STAND_IN_SOCKET": str(self._home / "socket")}
         done = subprocess.run(
             [program, "upgrade", *arguments],
@@ -137,7 +121,7 @@ class Workstation:
     def _hook(self, words: list[str], variables: list[str]) -> int:
         name = Path(words[0]).name
         self._note([name, *words[1:]], variables)
-        if name not in HOOKS[self._release]:
+        if name in UNKNOWN_HOOKS.get(self._release, ()):
             self.model.harm.append(f"the script {name} was run as a hook")
         if name == self.failing_hook or (name == "healthy" and not self._is_healthy(variables)):
             return HOOK_FAILURE

@@ -33,8 +33,8 @@ def sampled(cases):
 
 
 def point(name):
-    """The point of the first release that has it."""
-    return next(point for point in all_points() if str(point).endswith(f"/{name}"))
+    """The first point of that name with a transcript."""
+    return next(point for point in all_points() if str(point).endswith(f"/{name}") and point.transcripts.exists())
 
 
 class PreparedSystems(unittest.TestCase):
@@ -60,12 +60,15 @@ class ReleasedUpgrades(unittest.TestCase):
         cls.stand_in = build_stand_in(cls.scratch)
 
     def differences(self, point, course):
+        if not point.transcripts.exists():
+            return transcripts.mistakes(point, course, PROGRAM, self.stand_in)
         return transcripts.differences(point, course, transcripts.stored(point)[course], PROGRAM, self.stand_in)
 
-    def test_every_point_is_resumed_and_rolled_back_as_by_its_release(self):
+    def test_every_point_is_resumed_and_rolled_back(self):
         jobs = []
         for _, points in groupby(all_points(), key=lambda point: point.release):
-            jobs += sampled([(point, course) for point in points for course in transcripts.courses(point)])
+            courses = {point: transcripts.courses(point, point.transcripts.exists()) for point in points}
+            jobs += sampled([(point, course) for point in courses for course in courses[point]])
         self.assertEqual({point.release for point, _ in jobs}, {point.release for point in all_points()})
         with ThreadPoolExecutor(LANES) as pool:
             results = [pool.submit(self.differences, *job) for job in jobs]
@@ -79,18 +82,16 @@ class ReleasedUpgrades(unittest.TestCase):
 
     def test_the_model_ends_as_the_real_cluster_did(self):
         compared = 0
-        for point in (point for point in all_points() if point.has_cluster):
-            last = point.siblings[-1]
-            course = Course.RESUME if last.path.name.endswith("finished") else Course.ROLLBACK
-            # A rollback keeps the node ids as they are, so it ends differently until all have changed.
-            if all(point.state().nodes[name].id == node.id for name, node in last.state().nodes.items()):
-                with self.subTest(point=str(point)):
-                    self.assertEqual(transcripts.stored(point)[course].end, transcripts.facts(last.state()))
-                    compared += 1
+        for point in (point for point in all_points() if point.has_cluster and point.transcripts.exists()):
+            for course, transcript in transcripts.stored(point).items():
+                if end := transcripts.real_end(point, course):
+                    with self.subTest(point=str(point)):
+                        self.assertEqual(transcript.end, end)
+                        compared += 1
         self.assertTrue(compared)
 
-    def copy(self, name):
-        original = point(name)
+    def copy(self, name, release=None):
+        original = Point(unpacked() / release / "upgrades" / name) if release else point(name)
         case = Path(tempfile.mkdtemp(dir=self.scratch)) / original.release.name / "upgrades" / original.case.name
         shutil.copytree(original.case, case)
         return Point(case / original.path.name)
@@ -111,9 +112,15 @@ class ReleasedUpgrades(unittest.TestCase):
             with self.subTest(key=key):
                 self.assertTrue(self.differences(damaged, course))
 
+    def test_a_wrong_end_is_noticed_without_a_transcript(self):
+        damaged = self.copy("relay-rollback/02-held-first-node", "159edb5")
+        for path in damaged.case.glob("*/plan/journal.ndjson"):
+            path.write_text(path.read_text().replace('"original"', '"renamed"'))
+        self.assertTrue(self.differences(damaged, Course.ROLLBACK))
+
     def test_another_contract_of_the_hooks_is_noticed(self):
         # With this key, the plan passes for one of c602605.
-        damaged = self.copy("rolling/04-held-point-of-no-return")
+        damaged = self.copy("rolling/04-held-point-of-no-return", "159edb5")
         path = damaged.siblings[0].path / "plan/plan.json"
         path.write_text(json.dumps(json.loads(path.read_text()) | {"hookNames": []}))
         with workstation(damaged, self.stand_in) as station:
