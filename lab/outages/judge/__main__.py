@@ -80,8 +80,6 @@ def main() -> int:
         recordings = [recording for directory in options.directories for recording in _recordings(directory)]
         analyser = Analyser(options.program, *["--outcome-only"] * options.outcome_only)
         figures = {source: Figures(RIGHT_PERCENT[source]) for source in SOURCES if options.only in (None, source)}
-        if set(figures) != {"packets"} and not analyser.reads_logs:
-            raise ValueError(f"{options.program} reads no logs: pass `--only packets`")
         if options.keep:
             options.keep.mkdir(parents=True, exist_ok=True)
         damaged = 0

@@ -68,14 +68,11 @@ def parse(text: str) -> list[Finding]:
 
 
 class Analyser:
-    """A build of the program. It is given only the options that it has."""
+    """A build of the program."""
 
     def __init__(self, program: Path, *options: str) -> None:
         self._options = options
         self._program = program
-        usage = self._run("--help")
-        self.reads_logs = "--log" in usage
-        self._reads_config = "--config" in usage
 
     def _run(self, *arguments: str | Path) -> str:
         command = [self._program, "analyze", *arguments]
@@ -92,7 +89,7 @@ class Analyser:
     def report(self, directory: Path, source: str) -> str:
         """What it prints about the `packets`, the `logs` or `both` of a recording. It is never told which node recorded."""
         arguments: list[str | Path] = ["--json", *self._options]
-        if self._reads_config and (directory / "corosync.conf").exists():
+        if (directory / "corosync.conf").exists():
             arguments += ["--config", directory / "corosync.conf"]
         if source != "packets":
             files = sorted(path for path in (directory / "logs").rglob("*") if path.is_file())
