@@ -89,7 +89,7 @@ class Playbook:
         lines = self._events.read_text().splitlines() if self._events.exists() else []
         result = json.loads(lines[-1]) if lines else {}
         if status == 0:
-            words = ["apply", *["--no-way-back"] * ("ringbridge_upgrade_no_way_back" in variables)]
+            words = ["apply", *["--past-point-of-no-return"] * ("ringbridge_upgrade_no_way_back" in variables)]
             self._site.journal.record(
                 "command",
                 number=number,

@@ -92,7 +92,9 @@ class Driver:
         await self._expect(["apply", "plan"], "held", upgraded=1)
         await self._expect(["apply", "plan"], "held", upgraded=cluster.plan.nodes - 1)
         await self._expect(
-            ["apply", "plan", "--no-way-back"], "upgraded" if is_relay else "finished", upgraded=cluster.plan.nodes
+            ["apply", "plan", "--past-point-of-no-return"],
+            "upgraded" if is_relay else "finished",
+            upgraded=cluster.plan.nodes,
         )
         if is_relay:
             ring = await cluster.nodes[0].run(RING_ID)

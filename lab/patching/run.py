@@ -102,7 +102,7 @@ class Administrator:
         if run.is_release:
             # It holds after the first node.
             self._call(*apply)
-            apply.append("--no-way-back")
+            apply.append("--past-point-of-no-return")
         return self._call(*apply) is not None
 
     def _call(self, *arguments: str) -> Line | None:

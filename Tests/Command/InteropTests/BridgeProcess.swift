@@ -1,7 +1,7 @@
 import Foundation
 import LaboratorySupport
 
-/// A bridge, a process of `ringbridge run`, on a host of the laboratory.
+/// A bridge, a process of `ringbridge bridge`, on a host of the laboratory.
 final class BridgeProcess: Sendable {
     private let child: TestProcess
     private let host: Testbed.Host
@@ -41,7 +41,7 @@ final class BridgeProcess: Sendable {
         try settings.write(toFile: configuration, atomically: true, encoding: .utf8)
         child = try host.start(
             "bridge",
-            ServiceUnit.bridge.command(writing: folder) + [Ringbridge.program, "run", "--config", configuration]
+            ServiceUnit.bridge.command(writing: folder) + [Ringbridge.program, "bridge", "--config", configuration]
         )
     }
 
