@@ -96,10 +96,22 @@ public struct HexRenderer: PacketRenderer {
         }
         for _ in count..<rowLength { row.append("   ") }
         row.append("   ")
-        let characters = bytes.replacing(with: UInt8(ascii: "."), where: bytes &- 0x20 .>= 0x7F - 0x20)
+        let words = unsafeBitCast(bytes, to: SIMD2<UInt64>.self)
         assert(row.room >= rowLength)
-        UnsafeMutableRawPointer(row.place).storeBytes(of: characters, as: SIMD16<UInt8>.self)
+        let characters = SIMD2<UInt64>(printable(words.x), printable(words.y))
+        UnsafeMutableRawPointer(row.place).storeBytes(of: characters, as: SIMD2<UInt64>.self)
         row.advance(count)
         row.append("\n")
+    }
+
+    /// Eight bytes, with a full stop for each that is not printable ASCII. A mask of SIMD would compile to a slow loop.
+    @inline(always)
+    private static func printable(_ word: UInt64) -> UInt64 {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        let low = word & (ones &* 0x7F)
+        // The upper bit of a byte is set by adding 0x60 from the space on, and by adding 1 only for DEL.
+        let marks = (low &+ ones &* 0x60) & ~(low &+ ones) & ~word
+        let mask = ((marks >> 7) & ones) &* 0xFF
+        return (word & mask) | ((ones &* UInt64(UInt8(ascii: "."))) & ~mask)
     }
 }
