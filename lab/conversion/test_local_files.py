@@ -163,7 +163,8 @@ class LocalFileTests(WithPython3):
         return old, new
 
     def test_an_acl_arrives_under_any_name_and_goes_again(self) -> None:
-        old, new = self.pair({f"{DATA}/{name}/{name}": "1" for name in NAMES})
+        old, new = self.pair({f"{PROGRAM}/db.conf": "", **{f"{DATA}/{name}/{name}": "1" for name in NAMES}})
+        subprocess.run(["setfacl", "-muser:bin:r", old.path(f"{PROGRAM}/db.conf")], check=True)
         old.path(f"{DATA}/a").chmod(0o3770)
         for giver, receiver, rule in ((old, new, "-muser:daemon:rwx,default:group:bin:r"), (new, old, "-b")):
             subprocess.run(["setfacl", "--recursive", rule, giver.path(DATA)], check=True)

@@ -22,16 +22,17 @@ _FENCING_TIME = 45
 _AUTOSTART_TIME = 20
 
 
-def _kill(node: Container, program: str) -> None:
-    found = [each.pid for each in node.host.processes() if any(f"/{word}".endswith(program) for word in each.arguments)]
-    require(bool(found), f"{node.name} runs no {program}")
-    node.run(f"kill -KILL {' '.join(map(str, found))}")
+def _kill(node: Container, pattern: str) -> None:
+    """Kills the processes that have an argument which ends with this pattern."""
+    found = node.attempt(f"grep -lz -e '{pattern}$' /proc/[0-9]*/cmdline | cut -d/ -f3").text.split()
+    require(bool(found), f"{node.name} runs no {pattern}")
+    node.run(f"kill -KILL {' '.join(found)}")
 
 
 _FAULTS: dict[str, Callable[[Container], None]] = {
     "the power cut": lambda node: node.host.power_off(),
     "the isolation": lambda node: node.host.cable(0, plugged=False),
-    "the crash of corosync": lambda node: _kill(node, "/corosync"),
+    "the crash of corosync": lambda node: _kill(node, r"^\(/usr/sbin/\)\?corosync"),
 }
 
 
@@ -67,9 +68,12 @@ def boot_fenced_node(examiner: Examiner) -> None:
     administrator.expect(administrator.upgrade(site, command), "waiting", command)
     examiner.excuse_local_writes()
     examiner.check("the handover without its giver")
+    (log := last.root / "var/log/messages").unlink()
     site.restart(last)
     require(_watch(examiner, lambda: _is_member(last), RECOVERY_TIME), f"{last.name} runs no rgmanager after its boot")
     _watch(examiner, lambda: False, _AUTOSTART_TIME)
+    # A start that fails at the address has already mounted the disk.
+    require(f"service:{TILL.name}" not in log.read_text(), f"{last.name} has tried to start the till")
     examiner.check(f"the boot of {last.name}")
 
 

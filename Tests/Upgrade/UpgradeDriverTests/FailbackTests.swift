@@ -32,7 +32,7 @@ import UpgradeModel
         (1...size).map { (method, size, "n\($0)") }
     }
 
-    @Test(arguments: layouts, [false, true])
+    @Test(.slow, arguments: layouts.sampled, [false, true])
     func aServiceEndsOnItsFavouriteWithEveryOrder(layout: (UpgradePlan.Method, Int, String), isCentral: Bool) throws {
         for rollsBack in [false, true] {
             let shop = Self.shop(layout.0, size: layout.1, preferring: layout.2, isCentral: isCentral)
@@ -119,6 +119,56 @@ import UpgradeModel
         }
         #expect(try shop.cluster.driver().rollBack(nil).outcome == .rolledBack)
         shop.expectService(onNew: false)
+    }
+
+    /// The service web fails on a node, which closes the gate of every move.
+    @Test(arguments: [false, true]) func anUnrelatedFailureSendsNoServiceBack(killsDriver: Bool) throws {
+        let shop = Self.shop(preferring: "n2")
+        let cluster = shop.cluster
+        var hasArrived = false
+        cluster.onChange = { [unowned shop, unowned cluster] in
+            shop.takeOrder()
+            guard !hasArrived, shop.owner == FileHost("n2", isNew: true) else { return }
+            hasArrived = true
+            cluster.placement.faults[.init("web", on: "n1")] = .failedStart
+            _ = cluster.placement.place("web", among: ["n1"])
+            if killsDriver { cluster.life = 0 }
+        }
+        _ = try? shop.handOver()
+        cluster.life = .max
+        _ = try cluster.driver().apply()
+        #expect(shop.owner?.node == "n2")
+        shop.expectService(onNew: true)
+    }
+
+    /// Each node but that of the service dies when the driver has stopped the service for a move.
+    @Test(arguments: [("n2", "n3"), ("n2", "n2"), ("n3", "n2"), ("n3", "n3")])
+    func aDeathDuringThePauseLosesNoOrder(favourite: String, victim: String) throws {
+        let shop = Self.shop(size: 4, preferring: favourite)
+        let cluster = shop.cluster
+        cluster.onChange = { [unowned shop, unowned cluster] in
+            shop.takeOrder()
+            guard shop.owner == nil, UpgradeProgress(cluster.journal).cman.failover.openMove != nil else { return }
+            cluster[victim].isOn = false
+        }
+        let outcome = try shop.handOver()
+        try #require(!cluster[victim].isOn && shop.owner != nil, "\(outcome.text)")
+        shop.expectService(onNew: true)
+    }
+
+    @Test func theDeathOfARelocationsReceiverKeepsNoServiceDown() throws {
+        let shop = Shop(size: 3)
+        let cluster = shop.cluster
+        cluster.onChange = { [unowned shop, unowned cluster] in
+            shop.takeOrder()
+            if shop.owner == nil { cluster["n3"].isOn = false }
+        }
+        let failure = try cluster.driver().apply()
+        #expect(failure.remedy?.contains("clusvcadm -e") != true, "\(failure.text)")
+        cluster.onChange = { [unowned shop] in shop.takeOrder() }
+        _ = try cluster.driver(fenced: "n3").apply()
+        #expect(shop.owner != nil)
+        #expect(shop.losses == [])
     }
 
     @Test func aRollbackCanGoOnWithoutAMoveThatFails() throws {

@@ -123,6 +123,18 @@ import Testing
         #expect(shop.owner == FileHost("n1", isNew: true))
     }
 
+    @Test func aGiverThatDiesAfterItsLastCopyCostsNothing() throws {
+        let shop = Shop()
+        try #require(try shop.cluster.driver().apply().reason == .firstNode)
+        shop.cluster.onEntry = { [unowned cluster = shop.cluster] entry in
+            if entry.step == .copyFiles, entry.state == .done { cluster.nodes[1].isOn = false }
+        }
+        _ = try shop.cluster.driver().apply()
+        try #require(shop.owner == nil)
+        _ = try shop.cluster.driver(passing: true, fenced: "n2").apply()
+        shop.expectService(onNew: true)
+    }
+
     @Test func aServiceWithoutDataAsksNoNodeAboutItsFilesWhileItIsStopped() throws {
         let shop = Shop()
         shop.records.summary = LocalFileSummary(hasData: false)

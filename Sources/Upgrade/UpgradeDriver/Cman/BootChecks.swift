@@ -92,9 +92,7 @@ extension CmanMethod {
             return
         }
         do { try driver.run([step]) } catch {
-            guard let failure = error as? DriverOutcome ?? (error as? Driver.LostConnection)?.outcome else {
-                throw error
-            }
+            guard let failure = error.asOutcome else { throw error }
             driver.currentStep = nil
             noteBootCheck("is not installed on every node, so keep a fenced one off", failure.seen)
         }

@@ -3,11 +3,13 @@ import UpgradeModel
 
 /// Decides at run time whether an action of a move from cman applies.
 enum CmanCondition: Sendable, Equatable {
-    // These four are about rgmanager.
+    // These five are about rgmanager.
     case runs(String, on: String)
     case isEnabled(String)
     case isStopped(String)
     case hasFailed(String)
+    /// It is enabled, and no node could start it.
+    case hasNotStarted(String)
     case expectsMore(than: Int)
     case agentAnswers(String)
     case isInCman(String, Bool)
@@ -21,6 +23,7 @@ enum CmanCondition: Sendable, Equatable {
         case .isEnabled(let service): "\(service) is enabled"
         case .isStopped(let service): "\(service) is stopped"
         case .hasFailed(let service): "\(service) has failed"
+        case .hasNotStarted(let service): "no node has started \(service)"
         case .expectsMore: "cman still expects the node's votes"
         case .agentAnswers(let node): "\(node) answers"
         case .isInCman(let node, let isIn): "cman \(isIn ? "still runs" : "has stopped") on \(node)"
@@ -62,6 +65,7 @@ struct CmanSnapshot {
         case .isEnabled(let service): rgmanager[service].map { $0.state != .disabled } == true
         case .isStopped(let service): [.stopped, .disabled, .failed].contains(rgmanager[service]?.state)
         case .hasFailed(let service): rgmanager[service]?.state == .failed
+        case .hasNotStarted(let service): rgmanager[service]?.state == .stopped
         case .expectsMore(let votes): !excessQuorum(over: votes).isEmpty
         case .agentAnswers(let node): survey[node] != nil
         case .isInCman(let node, let isIn): (survey.cman[node]?.membership?.members[node] != nil) == isIn

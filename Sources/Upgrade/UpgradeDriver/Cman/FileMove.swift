@@ -108,7 +108,8 @@ struct FileMove {
                 }
             } else if isPresent(holder.host) {
                 holder.receivers = try copy(subject, from: holder, to: receivers, isLast: true)
-            } else {
+            } else if !receivers.allSatisfy(holder.receivers.contains) {
+                // Otherwise it was lost only after its last copy.
                 try offerLastCopy(of: subject, holder)
                 if isHandover, !holder.host.isNew {
                     for host in receivers { _ = try update(host.node, for: [subject.service.name], withQueues: true) }
@@ -165,6 +166,9 @@ struct FileMove {
         // Until an old system has got them, the new one may still be needed.
         guard holder?.isSaved != true || action.side == .new else { return }
         let hasArrived = owner.map(equals.contains) == true
+        if isRelocation, !hasArrived, let node, let holder {
+            report("runs \(service.name) without its latest local files, which are on \(holder.host.node)", on: node)
+        }
         let all = hosts(of: service, on: .old) + (isRelocation ? [] : hosts(of: service, on: .new))
         for host in all where host != owner {
             // Unless the owner has them, the jobs of a queue must stay where they are.

@@ -86,10 +86,8 @@ extension CmanMethod {
                 try driver.run([step(of: event, on: node)])
             }
         } catch {
-            guard var failure = error as? DriverOutcome ?? (error as? Driver.LostConnection)?.outcome else {
-                throw error
-            }
-            let returning = stopped.filter { !state.journal.fencedNodes.contains($0.move.giver) }
+            guard var failure = error.asOutcome else { throw error }
+            let returning = stopped.filter { !isFenced($0.move.giver) }
             guard !returning.isEmpty else { throw error }
             let failedStep = driver.currentStep
             try start(returning, on: \.giver)
@@ -117,7 +115,8 @@ extension CmanMethod {
     /// rgmanager that has just started may not reach the one that decides.
     private func start(_ carried: Carried, on node: String) throws {
         let (service, move) = carried
-        let sender = move.event == .join && service.failback?.followsEveryEvent == true ? move.giver : node
+        let isCentral = move.event == .join && service.failback?.followsEveryEvent == true
+        let sender = isCentral || isFenced(node) ? move.giver : node
         let started = Check.startedByRgmanager.variant {
             let obstacle = Obstacle(.outage, "rgmanager has not started \(service.name): read its log")
             return try $0.sides.oldOwner(of: service.name) == nil ? [obstacle] : []
@@ -126,9 +125,9 @@ extension CmanMethod {
             .send(.shell(.enable(service: cman.toolName(of: service))), to: .nodes([sender])),
             .wait(GateDefinition(.recover, [started])), files(.settle, carried),
         ]
-        do { try driver.run([step(.carryService, of: carried, actions)]) } catch let refusal as DriverOutcome {
-            guard refusal.gate == nil, sender != move.giver, !state.journal.fencedNodes.contains(move.giver) else {
-                throw refusal
+        do { try driver.run([step(.carryService, of: carried, actions)]) } catch {
+            guard let refusal = error.asOutcome, refusal.gate == nil, sender != move.giver, !isFenced(move.giver) else {
+                throw error
             }
             for obstacle in refusal.seen {
                 site.report(DriverEvent(event: .notice, time: site.now, text: obstacle.sentence))
@@ -141,15 +140,17 @@ extension CmanMethod {
         let (service, move) = carried
         let stopped = Check.stoppedByRgmanager.variant { evaluation in
             let now = evaluation.snapshot
-            let progress = now.progress.withVisitedNodeOld
+            // A node that joins has not run the service, and must not keep it down.
+            let progress = move.event == .join ? now.progress : now.progress.withVisitedNodeOld
             let cluster = ClusterSnapshot(plan: now.plan, progress: progress, survey: now.survey)
             let sides = try CmanSnapshot(cluster, evaluation.sides.state.cman)
             return HandoverChecks(snapshot: sides, site: evaluation.site, services: [service]).activeOnOldNodes()
         }
         let stop = ShellChange.disable(service: cman.toolName(of: service))
-        let sender = move.event == .join ? move.giver : move.receiver
+        let sender = move.event == .join || isFenced(move.receiver) ? move.giver : move.receiver
+        let stopping = [Action.send(.shell(stop), to: .nodes([sender]))]
         // After a failed stop, a second `clusvcadm -d` would only hide the failure.
-        return [Action.send(.shell(stop), to: .nodes([sender]))].when(.runs(service.name, on: move.giver))
+        return stopping.when(.runs(service.name, on: move.giver)) + stopping.when(.hasNotStarted(service.name))
             + [.wait(GateDefinition(.release, [stopped]))]
     }
 
@@ -167,6 +168,8 @@ extension CmanMethod {
         return Step(.restService, title, actions: actions, completedBy: [])
     }
 
+    private func isFenced(_ node: String) -> Bool { state.journal.fencedNodes.contains(node) }
+
     private func files(_ kind: FileAction.Kind, _ carried: Carried) -> Action {
         .files(FileAction(kind: kind, services: [carried.service], side: .old, giver: carried.move.giver))
     }
@@ -176,4 +179,9 @@ extension CmanMethod {
         step.relocation = carried.move
         return step
     }
+}
+
+extension Error {
+    /// Also for a step that a node has not answered.
+    var asOutcome: DriverOutcome? { self as? DriverOutcome ?? (self as? Driver.LostConnection)?.outcome }
 }

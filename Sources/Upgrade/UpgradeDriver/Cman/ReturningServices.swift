@@ -118,8 +118,12 @@ extension CmanMethod {
         else {
             if let failed = cman.services.first(where: { down.contains($0.name) && sides.holds(.hasFailed($0.name)) }) {
                 let name = Shell.word(cman.toolName(of: failed))
+                let start = state.journal.relocations[failed.name] == nil ? " and `clusvcadm -e \(name)`" : ""
                 return "Starting \(failed.name) is unsafe, because its stop has failed. Stop what is left of it, "
-                    + "then run `clusvcadm -d \(name)` and `clusvcadm -e \(name)` on an old node."
+                    + "then run `clusvcadm -d \(name)`\(start) on an old node."
+            }
+            if let moving = down.first(where: { state.journal.relocations[$0] != nil }) {
+                return "Starting \(moving) by hand is unsafe, because it could run twice, or without its local files."
             }
             let stopped = cman.services.filter { down.contains($0.name) && sides.holds(.isStopped($0.name)) }
             let commands = stopped.map { Shell.line(["clusvcadm", "-e", cman.toolName(of: $0)]) }

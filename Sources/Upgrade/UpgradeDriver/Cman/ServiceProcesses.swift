@@ -48,6 +48,8 @@ struct ServiceProcesses {
         )
         let nodes = side == .old ? [snapshot.oldOwner(of: service.name)].compactMap(\.self) : newNodes(for: service)
         return nodes.flatMap { node -> [NodeAnswer<ProcessList>] in
+            // A dead node must not keep a service from returning. Any gate that needs its answer will miss it.
+            guard side == .old || used.contains(node) || snapshot.survey.failures[node] == nil else { return [] }
             let staying = snapshot.state.cman.services.filter { owners[$0.name] == node && !stopping.contains($0.name) }
             // Pacemaker may have given a failed start up. Beside other services, its port may then be theirs.
             guard side == .old || used.contains(node) || staying.isEmpty,

@@ -90,7 +90,8 @@ extension CmanMethod {
             for name in movers { homes[name] = way.receiver }
             let followers = movers.filter { $0 != service.name }
             let move = FailoverProcedure(of: service, homes: homes, followers: followers, origin: way.giver, by: self)
-            do { try driver.run(move.returning(from: way.giver) + [move.clearing]) } catch let failure as DriverOutcome
+            do { try driver.run(move.returning(from: way.giver) + [move.clearing()]) } catch let failure
+                as DriverOutcome
             {
                 throw try undoMove(of: move, after: failure)
             }

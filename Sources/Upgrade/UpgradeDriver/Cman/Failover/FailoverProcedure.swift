@@ -48,7 +48,7 @@ struct FailoverProcedure {
             step.actions += state.settlingFiles(of: movers, on: node)
             return provingDisks + [step]
         }
-        return moves + returning(from: targets.last ?? home) + [clearing]
+        return moves + returning(from: targets.last ?? home) + [clearing()]
     }
 
     func returning(from node: String) -> [Step] {
@@ -85,11 +85,17 @@ struct FailoverProcedure {
         return step
     }
 
-    /// Removes every constraint that the moves can have set, and lets Pacemaker run the services.
-    var clearing: Step {
+    /// Removes every constraint that the moves can have set, and lets Pacemaker run the services. If they are stopped,
+    /// only a constraint can take them to the `holder` of their local files, so that one stays until it expires.
+    func clearing(preferring holder: String? = nil) -> Step {
         var step = step(.clearMoves, UpgradeStep.clearMoves.title, to: home)
-        step.actions = starting + releasingAll(but: home)
-        step.actions += affected.compactMap { each in homes[each.name].map { .set(releasing(each, from: $0)) } }
+        if let holder {
+            step.actions = drawn.map { .set(drawing($0, to: holder)) } + releasingAll(but: holder) + starting
+        } else {
+            step.actions = starting + releasingAll(but: home)
+        }
+        let released = affected.filter { each in holder == nil || !drawn.contains { $0.name == each.name } }
+        step.actions += released.compactMap { each in homes[each.name].map { .set(releasing(each, from: $0)) } }
         return step
     }
 

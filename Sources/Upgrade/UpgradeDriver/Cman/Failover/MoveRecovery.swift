@@ -1,3 +1,5 @@
+import UpgradeModel
+
 /// Runs a service again whose move between upgraded nodes has failed, or was interrupted.
 extension CmanMethod {
     /// For the service that an earlier run has left on its way.
@@ -9,10 +11,10 @@ extension CmanMethod {
         let started = procedure.movers.filter { enabled?.isSuperset(of: $0.resources) != false }
         if let first = started.first {
             // A start that is under way gets its usual time. Clients may have written since.
-            do {
-                holder =
-                    sides(of: try driver.waitForGate(procedure.endOfStarts(of: started))).owners[first.name] ?? holder
-            } catch let failure as DriverOutcome { obstacles = failure.seen }
+            do { try driver.waitForGate(procedure.endOfStarts(of: started)) } catch let failure as DriverOutcome {
+                obstacles = failure.seen
+            }
+            holder = sides(of: driver.surveyCluster()).owners[first.name] ?? holder
         }
         // The return erases these failures from Pacemaker's history.
         for obstacle in obstacles { site.report(DriverEvent(event: .notice, time: site.now, text: obstacle.sentence)) }
@@ -35,7 +37,8 @@ extension CmanMethod {
             outcome.node = move.node
         }
         let failedStep = driver.currentStep
-        let holder = state.journal.failover.holder ?? move.start
+        let hasArrived = serves(procedure, on: move.node, despite: failure)
+        let holder = hasArrived ? move.node : state.journal.failover.holder ?? move.start
         // A return that has failed is not tried again.
         let goesHome = failure.gate != .failback && move.origin == nil && move.node != procedure.home
         do { try recover(by: procedure, on: holder, goesHome: goesHome, after: failure.seen) } catch let second
@@ -50,6 +53,17 @@ extension CmanMethod {
         let retry = move.origin == nil ? "run \(Self.failoverCommand)" : "repeat the command"
         outcome.remedy = "\(move.service) runs on \(node) again. Fix the cause, then \(retry)."
         return outcome
+    }
+
+    /// Whether the move has failed for a reason that has nothing to do with its services, whose writes then count.
+    private func serves(_ procedure: FailoverProcedure, on node: String, despite failure: DriverOutcome) -> Bool {
+        guard !failure.seen.contains(where: { $0.check == .ports || $0.check == .serving }) else { return false }
+        let snapshot = driver.surveyCluster()
+        let (owners, failures) = (sides(of: snapshot).owners, snapshot.nodesWithDC().first?.pacemaker.failures ?? [])
+        return procedure.movers.allSatisfy { service in
+            owners[service.name] == node
+                && !service.resources.contains { resource in failures.contains { $0.hasPrefix("\(resource)_") } }
+        }
     }
 
     private func recover(
@@ -71,7 +85,7 @@ extension CmanMethod {
                 throw failure
             }
         }
-        try driver.run([procedure.clearing])
+        try driver.run([procedure.clearing()])
     }
 
     private func settle(_ procedure: FailoverProcedure, on holder: String, after obstacles: [Obstacle]) throws {
@@ -93,10 +107,14 @@ extension CmanMethod {
                 throw failure
             }
             let failedStep = driver.currentStep
-            try driver.run([procedure.clearing])
+            let records = try site.systemRecords()
+            let needsHolder = !isRunning && procedure.movers.contains { records?.mayHaveData(of: $0.name) == true }
+            try driver.run([procedure.clearing(preferring: needsHolder ? holder : nil)])
             driver.currentStep = failedStep
+            let rule =
+                needsHolder ? "A constraint that expires prefers \(holder), but" : "The move has left no constraint, so"
             failure.remedy =
-                "The constraints of the move are removed, so Pacemaker may run \(name) on any of its nodes.\n"
+                "\(rule) Pacemaker may run \(name) on any of its nodes.\n"
                 + "Fix the cause, run `crm_resource --cleanup` on a node, and repeat the command."
             throw failure
         }

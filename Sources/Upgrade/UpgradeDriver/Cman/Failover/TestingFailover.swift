@@ -28,7 +28,7 @@ extension CmanMethod {
             let holder = owner ?? state.journal.failover.holder ?? move.start
             let goesHome = move.origin == nil && holder != procedure.home
             return [procedure.settling(on: holder, isRunningThere: owner != nil, after: [])]
-                + (goesHome ? procedure.returning(from: holder) : []) + [procedure.clearing]
+                + (goesHome ? procedure.returning(from: holder) : []) + [procedure.clearing()]
         }
         guard options.testsFailover else { return [] }
         return try driver.require { try routes(on: sides) }.filter { !$0.targets.isEmpty }.flatMap {

@@ -43,13 +43,13 @@ def run(command, text, scratch):
     return lines, status
 
 
-def read_acls(paths, scratch, is_at_rest):
+def read_acls(paths, scratch, is_last):
     # type: (list[str], str, bool) -> dict[str, str]
     """Those of the files that have one. A system without getfacl has none that an administrator has set."""
     command = "xargs -0 -r getfacl --absolute-names --skip-base < $input 2> /dev/null"
     lines, status = run(command, "\0".join(paths), scratch)
-    # A running service may have removed a file.
-    if is_at_rest and status not in (0, NOT_FOUND):
+    # A running service may have removed a file, and so may another one that shares its directory.
+    if is_last and status not in (0, NOT_FOUND) and not [path for path in paths if not os.path.exists(path)]:
         raise ValueError("getfacl cannot read the ACLs of the files")
     rules = {}  # type: dict[str, list[str]]
     for line in lines:

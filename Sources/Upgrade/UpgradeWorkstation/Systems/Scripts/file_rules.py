@@ -108,6 +108,9 @@ class Rules:
         """Whether the giver's entry replaces the receiver's."""
         if self.is_adapted(given):
             return False
+        # prepare.sh restores no ACL.
+        if given.acl and not present.acl and given.has_content_of(present):
+            return True
         entry = given.kind == ABSENT and present or given
         # In /var, data may well have the name of a setting.
         is_variable = entry.path.startswith("/var/") and entry.kind != PROGRAM and not is_below(entry.path, self.common)
