@@ -21,8 +21,6 @@ directory=${OCF_RESKEY_rgmanager_directory:-/usr/share/cluster}
 markers=${HA_RSCTMP:-/run}/rgmanager-wrapper
 marker=$markers/$OCF_RESOURCE_INSTANCE
 checked=$markers/.$OCF_RESOURCE_INSTANCE.checked
-# Exists if the start has marked its processes, which the wrapper of 0.4.0 does not.
-tracked=$markers/.$OCF_RESOURCE_INSTANCE.tracked
 log=${HA_LOGDIR:-/var/log}/rgmanager-wrapper/$OCF_RESOURCE_INSTANCE.log
 
 meta_data() {
@@ -343,7 +341,7 @@ checks_leftovers() {
 # A server's agent also fails if there is nothing to stop, as after a start without the configuration file. Its status
 # alone does not prove that, so the processes must be checked too.
 may_excuse_failed_stop() {
-    is_among "$SERVER_TYPES" && [ -e "$tracked" ] && checks_leftovers && ! is_running
+    is_among "$SERVER_TYPES" && checks_leftovers && ! is_running
 }
 
 # An agent that misses its pid file reports a stop without having stopped anything.
@@ -395,7 +393,6 @@ start() {
     count_other_users
     # Before the start, so that one that fails half way is stopped too.
     printf '%s\n' "$OCF_RESOURCE_INSTANCE" > "$marker" || fail $FAILED "cannot write $marker"
-    touch "$tracked"
     # rgmanager's package had it, and the stock agents keep their pid files there.
     mkdir -p "${markers%/*}/cluster"
     [ "$type" != samba ] || adapt_to_samba4
@@ -423,7 +420,7 @@ stop() {
     [ -z "$has_failed" ] || may_excuse_failed_stop || fail_call stop
     end_leftovers
     [ "$OCF_RESKEY_RGMANAGER_meta_refcnt" != 0 ] || rm -f "$units"
-    rm -f "$marker" "$tracked"
+    rm -f "$marker"
 }
 
 # Applies the <action> elements of cluster.conf to the intervals of the metadata.
