@@ -32,6 +32,9 @@ import Testing
         var allValues: [String]?
     }
 
+    /// The changelog has an upgrade step for each of these.
+    private static let changedDefaults = ["ringbridge rehearse seeds"]
+
     @Test(arguments: Release.having("outputs/commands.json")) func everyOneIsThere(_ release: Release) throws {
         let old = try JSONDecoder().decode(Description.self, from: Data(try release.bytes(of: "outputs/commands.json")))
         let text = try Program.run(["--experimental-dump-help"], in: "/").output
@@ -55,7 +58,8 @@ import Testing
             #expect(found.isRepeating || !argument.isRepeating, "\(title) may be repeated")
             #expect(Set(argument.allValues ?? []).isSubset(of: found.allValues ?? []), "values of \(title)")
             // A flag's default says nothing of what the command does without it.
-            if argument.kind == "option" { #expect(found.defaultValue == argument.defaultValue, "default of \(title)") }
+            guard argument.kind == "option", !Self.changedDefaults.contains(title) else { continue }
+            #expect(found.defaultValue == argument.defaultValue, "default of \(title)")
         }
         for command in old.subcommands ?? [] {
             guard let found = new.subcommands?.first(where: { $0.names.isSuperset(of: command.names) }) else {

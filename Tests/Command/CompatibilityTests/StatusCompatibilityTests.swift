@@ -17,11 +17,14 @@ import Testing
         #expect(!document.legacy.queues.isEmpty)
     }
 
-    @Test func someReleasedStatusHasTheKeysOfAFailedProxy() throws {
-        let proxies = try Self.releases.flatMap {
-            try StatusCoding.decode(Data(try $0.bytes(of: "outputs/status.json"))).legacy.proxies
-        }
-        #expect(proxies.contains { $0.addressHolder != nil && $0.lastLoss != nil })
+    /// The recorded bridge was healthy, and so sent neither key.
+    @Test(arguments: releases) func aFailedProxyKeepsItsKeys(_ release: Release) throws {
+        var document = try StatusCoding.decode(Data(try release.bytes(of: "outputs/status.json")))
+        document.legacy.proxies[0].addressHolder = "a host"
+        document.legacy.proxies[0].lastLoss = "a loss"
+        let json = try JSONSerialization.jsonObject(with: Data(try StatusCoding.encode(document).utf8)) as? NSDictionary
+        let proxy = try #require(((json?["legacy"] as? NSDictionary)?["proxies"] as? [NSDictionary])?.first)
+        #expect(proxy["addressHolder"] as? String == "a host" && proxy["lastLoss"] as? String == "a loss")
     }
 
     @Test(arguments: releases) func theTotemSideHasBothNames(_ release: Release) throws {
