@@ -189,7 +189,7 @@ package final class ModelCluster: UpgradeSite {
             schedule()
             var reply = AgentReply.done
             switch request {
-            case _ where !node.isOn: reply = .failure(Obstacle(.unreachable, "is off"))
+            case _ where !node.isOn: reply = .failure(DriverFinding(.unreachable, "is off"))
             case .query(let query): reply = answer(query, on: node)
             case .change(let change):
                 if let refused = refusal(request) { reply = refused } else { nodes[index] = applying(change, to: node) }
@@ -252,7 +252,7 @@ package final class ModelCluster: UpgradeSite {
         case .observe: return .report(report(of: node))
         case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .probeGroups,
             .readMonitors, .readBridge, .readSample, .testStart, .checkRingNames, .readProcesses:
-            return .failure(Obstacle(.stepFailed, "the model has no cman"))
+            return .failure(DriverFinding(.stepFailed, "the model has no cman"))
         case .probeFencing:
             return .fencing(works: update.defect != .breaksFenceAgent || !update.nodes.contains(node.name))
         case .readListeners: return .listeners([])
@@ -306,7 +306,7 @@ package final class ModelCluster: UpgradeSite {
         case .listen(let sources, _):
             return .heard(Dictionary(uniqueKeysWithValues: (0..<sources).map { ("\($0)", .plain) }))
         case .readFile(NodePaths.cib): return .file(Array("<primitive/>".utf8))
-        case .readFile, .readMembers, .check: return .failure(Obstacle(.stepFailed, "the model has no files"))
+        case .readFile, .readMembers, .check: return .failure(DriverFinding(.stepFailed, "the model has no files"))
         }
     }
 

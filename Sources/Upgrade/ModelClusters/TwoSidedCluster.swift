@@ -290,13 +290,13 @@ final class TwoSidedCluster: UpgradeSite {
     }
 
     private func reply(to request: AgentRequest, on node: Node) -> AgentReply {
-        guard node.isOn else { return .failure(Obstacle(.unreachable, "is off")) }
+        guard node.isOn else { return .failure(DriverFinding(.unreachable, "is off")) }
         if let reply = interceptor(node, request) { return reply }
         switch request {
         case .query(let query): return answer(query, on: node)
         case .change(let change):
             life -= 1
-            guard life >= 0 else { return .failure(Obstacle(.stepFailed, "killed")) }
+            guard life >= 0 else { return .failure(DriverFinding(.stepFailed, "killed")) }
             now += 0.1
             trace += change.operations.map { "    \(node.name)# \($0.text)" }
             defer {
@@ -307,7 +307,7 @@ final class TwoSidedCluster: UpgradeSite {
                 make(change, on: node)
                 return .done
             }
-            return oldSide.make(change, on: node) ? .done : .failure(Obstacle(.stepFailed, "it has failed"))
+            return oldSide.make(change, on: node) ? .done : .failure(DriverFinding(.stepFailed, "it has failed"))
         }
     }
 
@@ -424,7 +424,7 @@ final class TwoSidedCluster: UpgradeSite {
             report.proxied = report.bridged
             report.configVersion = oldSide.bridgeVersion
             return .bridge(report)
-        default: return .failure(Obstacle(.stepFailed, "no answer"))
+        default: return .failure(DriverFinding(.stepFailed, "no answer"))
         }
     }
 

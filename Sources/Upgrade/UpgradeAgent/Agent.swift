@@ -55,7 +55,10 @@ package final class Agent {
             var log: CommandLog?
             do {
                 guard geteuid() == 0 else {
-                    throw Obstacle(.stepFailed, "this needs root: log in as root, or allow sudo without a password")
+                    throw DriverFinding(
+                        .stepFailed,
+                        "this needs root: log in as root, or allow sudo without a password"
+                    )
                 }
                 let envelope = try JSON.read(AgentProtocol.Envelope.self, from: line.utf8)
                 QueryDeadline.follow(envelope)
@@ -68,7 +71,7 @@ package final class Agent {
                     reply = .done
                 }
             } catch {
-                reply = .failure(error as? Obstacle ?? Obstacle(.stepFailed, "\(error)"))
+                reply = .failure(error as? DriverFinding ?? DriverFinding(.stepFailed, "\(error)"))
             }
             let response = try JSON.line(AgentProtocol.Response(reply, log: log?.records ?? []))
             keepalive.end()
@@ -88,7 +91,7 @@ package final class Agent {
         case .readFile(let path): return access(path, F_OK) == 0 ? .file(try SmallFile.read(path)) : .noSuchFile
         case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .readListeners, .probePorts,
             .readSample, .readProcesses:
-            throw Obstacle(.stepFailed, "the shell answers this: report this bug")
+            throw DriverFinding(.stepFailed, "the shell answers this: report this bug")
         case .probeGroups(let request):
             return .probes(try ResourceProbes.run(request, on: envelope.node, contents: envelope.contents))
         case .testStart(let request):
@@ -162,7 +165,7 @@ package final class Agent {
 
     private static func packageManager() throws -> PackageManager {
         guard let manager = NodeObserver.packageManager else {
-            throw Obstacle(.stepFailed, "/etc/os-release names no known distribution")
+            throw DriverFinding(.stepFailed, "/etc/os-release names no known distribution")
         }
         return manager
     }
@@ -202,7 +205,7 @@ package final class Agent {
         }
         if let host = envelope.host, host != NodeObserver.hostName {
             let remedy = "check its address and its host name"
-            throw Obstacle(.wrongSystem, "ssh reaches \(NodeObserver.hostName), not \(host): \(remedy)")
+            throw DriverFinding(.wrongSystem, "ssh reaches \(NodeObserver.hostName), not \(host): \(remedy)")
         }
         let takesOver = if case .claim(let flag) = change { flag } else { false }
         try lock.holding(for: envelope.owner, takesOver: takesOver, log: log) {

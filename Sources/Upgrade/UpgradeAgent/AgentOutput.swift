@@ -55,19 +55,19 @@ public struct AgentOutput {
 
     private var isReply: Bool { line.starts(with: AgentProtocol.marker.utf8) }
 
-    private func checkLimits() throws(Obstacle) {
-        guard line.count <= lineLimit else { throw Obstacle(.stepFailed, "its reply exceeds \(lineLimit) bytes") }
+    private func checkLimits() throws(DriverFinding) {
+        guard line.count <= lineLimit else { throw DriverFinding(.stepFailed, "its reply exceeds \(lineLimit) bytes") }
         guard isReply || noise + line.count <= Self.noiseLimit, messages.count <= Self.messageLimit else {
-            throw Obstacle(.stepFailed, "it keeps printing instead of replying: check the user's login scripts")
+            throw DriverFinding(.stepFailed, "it keeps printing instead of replying: check the user's login scripts")
         }
     }
 
-    private mutating func endLine() throws(Obstacle) {
+    private mutating func endLine() throws(DriverFinding) {
         defer { line = [] }
         if isReply {
             let json = line.dropFirst(AgentProtocol.marker.utf8.count)
             guard let response = try? JSON.read(AgentProtocol.Response.self, from: json) else {
-                throw Obstacle(.stepFailed, "its reply is malformed: check that it runs this build of Ringbridge")
+                throw DriverFinding(.stepFailed, "its reply is malformed: check that it runs this build of Ringbridge")
             }
             messages.append(.response(response))
             noise = 0

@@ -34,7 +34,10 @@ package struct ArchiveFrames {
             rest = rest.dropFirst()
             guard header.count == Self.headerSize else { continue }
             guard let next = Kind(rawValue: header[0]) else {
-                throw Obstacle(.stepFailed, "other output is mixed into the archive: check the user's login scripts")
+                throw DriverFinding(
+                    .stepFailed,
+                    "other output is mixed into the archive: check the user's login scripts"
+                )
             }
             kind = next
             remaining = header.dropFirst().reduce(0) { $0 << 8 | Int($1) }

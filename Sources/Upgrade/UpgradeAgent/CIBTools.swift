@@ -89,7 +89,7 @@ enum CIBTools {
     /// The node's element, with its permanent attributes.
     static func definition(of node: String) throws -> String {
         guard let element = try nodes(named: node).first else {
-            throw Obstacle(.stepFailed, "the CIB has no node \(node)")
+            throw DriverFinding(.stepFailed, "the CIB has no node \(node)")
         }
         return element.text
     }

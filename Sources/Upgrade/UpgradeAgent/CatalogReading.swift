@@ -12,7 +12,7 @@ extension ResourceCatalog {
         self.init()
         let root = try CIBElement(text)
         guard let resources = root.first(where: { $0.name == "resources" }) else {
-            throw Obstacle(.stepFailed, "the CIB has no resources section")
+            throw DriverFinding(.stepFailed, "the CIB has no resources section")
         }
         let defaults = root.descendants("op_defaults").flatMap(Self.timeouts) + [Self.defaultTimeout]
         let shared = resources.descendants("template", "operations").compactMap { element in
@@ -46,7 +46,7 @@ extension ResourceCatalog {
         for operation in operations where operation["name"] == "monitor" && operation["role"] != "Stopped" {
             guard operation["enabled"].flatMap(CIBValue.boolean) != false else { continue }
             guard let interval = operation["interval"].flatMap(seconds) else {
-                throw Obstacle(.stepFailed, "a monitor interval of \(resource) cannot be read: give it in seconds")
+                throw DriverFinding(.stepFailed, "a monitor interval of \(resource) cannot be read: give it in seconds")
             }
             if interval > 0 { byRole[operation["role"]] = min(interval, byRole[operation["role"]] ?? .infinity) }
         }

@@ -84,7 +84,7 @@ final class Firewalld {
     }
 
     private func zoneName(of address: String) throws -> String {
-        guard let parsed = IPAddress(address) else { throw Obstacle(.stepFailed, "\(address) is not an address") }
+        guard let parsed = IPAddress(address) else { throw DriverFinding(.stepFailed, "\(address) is not an address") }
         // The label of an alias is not an interface.
         let interface = try NetworkInterface.holding(parsed).interface.name.prefix { $0 != ":" }
         let noZone: Int32 = 2

@@ -66,7 +66,7 @@ enum HostInspection {
         hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV
         var list: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(address, "\(port)", &hints, &list) == 0, let info = list?.pointee else {
-            throw Obstacle(.stepFailed, "\(address) is not an address")
+            throw DriverFinding(.stepFailed, "\(address) is not an address")
         }
         defer { freeaddrinfo(list) }
         let type = SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue

@@ -26,7 +26,7 @@ struct NodeLock {
             // A plan that has replaced another in the same directory inherits its lock.
             if let holder, holder.driver != owner.driver, !takesOver {
                 let what = holder.plan == owner.plan ? "a copy of this plan" : "another plan"
-                throw Obstacle(.locked, "is being upgraded by \(what), at \(holder.driver)")
+                throw DriverFinding(.locked, "is being upgraded by \(what), at \(holder.driver)")
             }
             if holder != owner {
                 let bytes = Array(try JSON.line(owner).utf8)

@@ -137,7 +137,7 @@ final class NodeObserver {
             let isBypassed = relay.progress == .aside && relay.unrecorded.isEmpty
             report.relay = NodeReport.Relay(isBypassed: isBypassed, isCommitted: relay.completion == .committed)
         }
-        report.relayProblems = problems.filter { $0.kind == .relay || $0.kind == .guard }.map { Obstacle($0) }
+        report.relayProblems = problems.filter { $0.kind == .relay || $0.kind == .guard }.map { DriverFinding($0) }
     }
 
     /// Whether the DC has become idle within eight seconds. That takes one small process at a time. A failure or a

@@ -5,7 +5,7 @@ import UpgradeDriver
 final class OpenedPorts {
     private struct Record: Hashable {
         var port: UInt16
-        /// Nil for the default zone, which is what release 159edb5 used.
+        /// Nil for the default zone, which is what release 0.1.0 used.
         var zone: String?
     }
 

@@ -77,7 +77,7 @@ final class OperationRunner {
             try Systemd.quotingLog(of: NodePaths.bridgeUnit) { try Tool.run(words[0], Array(words.dropFirst())) }
         case .run(let words): try Tool.run(words[0], Array(words.dropFirst()))
         case .runProgram(let words): try Tool.run("env", [program] + words)
-        case .shell: throw Obstacle(.stepFailed, "the shell runs this: report this bug")
+        case .shell: throw DriverFinding(.stepFailed, "the shell runs this: report this bug")
         case .writeBridgeUnit(let address):
             try write(unit: BridgeUnit.text(spareAddress: address), to: NodePaths.bridgeUnitFile)
         case .systemctl(let verb, let unit):
@@ -94,16 +94,18 @@ final class OperationRunner {
         case .fenceAsConfigured(let node):
             let query = ["--quiet", "--query", "--name=stonith-action", "--default=reboot"]
             guard let action = try Tool.run("crm_attribute", query, isParsed: true).split(separator: "\n").last else {
-                throw Obstacle(.stepFailed, "`crm_attribute` prints no stonith-action: check that tool")
+                throw DriverFinding(.stepFailed, "`crm_attribute` prints no stonith-action: check that tool")
             }
             // The tolerance spares a node that the controller has had fenced in the meantime.
             try Tool.run("stonith_admin", ["--\(action == "reboot" ? "reboot" : "fence")=\(node)", "--tolerance=60"])
         case .reloadCorosync: try Tool.repeatWhileRingChanges { try Tool.run("corosync-cfgtool", ["-R"]) }
         case .write(let file):
-            guard let bytes = contents[file.name] else { throw Obstacle(.stepFailed, "\(file.name) was not sent") }
+            guard let bytes = contents[file.name] else { throw DriverFinding(.stepFailed, "\(file.name) was not sent") }
             try NodeFiles.write(bytes, to: file.path, mode: file.isSecret ? 0o400 : 0o644)
         case .writeUnit(let unit, let path):
-            guard let text = Self.unitTexts[unit] else { throw Obstacle(.stepFailed, "there is no file for \(path)") }
+            guard let text = Self.unitTexts[unit] else {
+                throw DriverFinding(.stepFailed, "there is no file for \(path)")
+            }
             try write(unit: text, to: path)
         case .delete(let path): try NodeFiles.remove(path)
         case .deleteMatching(let directory, let pattern):

@@ -13,7 +13,7 @@ extension PackageInventory {
             ? try Tool.run("dpkg-query", ["--show", "--showformat=\(Self.dpkgFormat)"], isParsed: true)
             : try Tool.run("rpm", ["--query", "--all", "--queryformat=\(Self.rpmFormat)"], isParsed: true)
         self.init(listing: listing, sources: Self.digest(of: manager.sourcePaths))
-        guard !versions.isEmpty else { throw Obstacle(.stepFailed, "the package database is empty") }
+        guard !versions.isEmpty else { throw DriverFinding(.stepFailed, "the package database is empty") }
     }
 
     /// Each line has a name and a version, and for dpkg the status.

@@ -212,12 +212,12 @@ struct ResourceProbes {
 
     private func probe(_ resource: ConfiguredResource, _ method: Method) throws -> ProbeResult {
         guard MonotonicClock.now() < deadline else {
-            throw Obstacle(.stepFailed, "the time for the probes ran out at \(resource.id)")
+            throw DriverFinding(.stepFailed, "the time for the probes ran out at \(resource.id)")
         }
         switch method {
         case .agent(let path):
             guard ClusterTool.path(of: "crm_resource") != nil else {
-                throw Obstacle(.stepFailed, "\(MissingProgram.cause("crm_resource")): install it")
+                throw DriverFinding(.stepFailed, "\(MissingProgram.cause("crm_resource")): install it")
             }
             let answer = ask(resource, "--force-check")
             let isInstalled = ![nil, ProbeResult.notInstalled].contains(answer?.status) || FilePaths.isExecutable(path)

@@ -51,7 +51,7 @@ struct SandboxJob: Encodable {
     private(set) var obstruction: String?
 
     /// `isPlanned` stands for a node that does not exist yet, and will get each of the services' scripts.
-    init(_ request: TestStart, cib: CIBElement, on node: String, isPlanned: Bool = false) throws(Obstacle) {
+    init(_ request: TestStart, cib: CIBElement, on node: String, isPlanned: Bool = false) throws(DriverFinding) {
         let resources = ConfiguredResource.all(in: cib, on: node)
         self.node = node
         timeLimit = request.timeLimit
@@ -59,7 +59,7 @@ struct SandboxJob: Encodable {
         ports = request.ports
         for group in request.groups {
             guard var element = cib.first(where: { $0.name == "group" && $0["id"] == group.id }) else {
-                throw Obstacle(.stepFailed, "the CIB lacks the group \(group.id)")
+                throw DriverFinding(.stepFailed, "the CIB lacks the group \(group.id)")
             }
             element.children += cib.descendants("template")
             var methods = ResourceProbes.methods(in: element, on: "")

@@ -69,7 +69,7 @@ struct SchedulerSimulation {
             let files = ["--xml-file=\(cib)", "--save-graph=\(graph)", "--save-output=\(result)"]
             try run(["crm_simulate", "--simulate", "--quiet"] + files)
             guard let text = NodeFiles.text(of: graph) else {
-                throw Obstacle(.stepFailed, "crm_simulate wrote no graph")
+                throw DriverFinding(.stepFailed, "crm_simulate wrote no graph")
             }
             let operations = try ResourceOperation.list(graph: text)
             guard !operations.isEmpty else { return transitions }
@@ -81,7 +81,7 @@ struct SchedulerSimulation {
             )
             try setAttributes(services.indices.flatMap { Self.reaction(of: &services[$0], to: operations) })
         }
-        throw Obstacle(.stepFailed, "crm_simulate still moves resources after \(Self.transitionLimit) transitions")
+        throw DriverFinding(.stepFailed, "crm_simulate still moves resources after \(Self.transitionLimit) transitions")
     }
 
     /// Before Pacemaker 1.1.22 and 2.0.3, crm_attribute would ignore CIB_file, and send them to the running cluster.

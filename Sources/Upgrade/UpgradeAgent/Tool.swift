@@ -17,8 +17,8 @@ enum Tool {
         }
     }
 
-    static func unreadable(_ command: String) -> Obstacle {
-        Obstacle(.stepFailed, "the output of `\(command)` cannot be read")
+    static func unreadable(_ command: String) -> DriverFinding {
+        DriverFinding(.stepFailed, "the output of `\(command)` cannot be read")
     }
 
     /// corosync refuses requests while a ring forms, as it does just after a node has left. This waits for about a

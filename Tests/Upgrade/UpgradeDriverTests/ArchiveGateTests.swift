@@ -24,7 +24,7 @@ import Testing
             let node = cluster[subject.node]
             #expect(node.isOn && !node.hasCman && node.units.isEmpty && node.active.isEmpty)
             #expect(node.isNew == (subject.system == .new))
-            if let failure { throw Obstacle(.stepFailed, failure) }
+            if let failure { throw DriverFinding(.stepFailed, failure) }
             // Longer than any gate waits.
             cluster.now += 7200
             progress(1 << 30)

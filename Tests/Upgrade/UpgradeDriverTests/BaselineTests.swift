@@ -77,7 +77,7 @@ import Testing
         let cluster = try afterFirstNode()
         cluster.interceptor = { node, request in
             guard case .query(.probePorts) = request, node.isNew else { return nil }
-            return .failure(Obstacle(.stepFailed, "it has no Python"))
+            return .failure(DriverFinding(.stepFailed, "it has no Python"))
         }
         let outcome = try cluster.driver().apply()
         #expect(outcome.seen.allSatisfy { $0.check == .ports && $0.text.contains("it has no Python") })
@@ -182,7 +182,7 @@ import Testing
             guard case .query(.probePorts(let targets)) = request, targets[0].endpoint.address == "10.0.0.1" else {
                 return nil
             }
-            return .failure(Obstacle(.stepFailed, "no answer"))
+            return .failure(DriverFinding(.stepFailed, "no answer"))
         }
         #expect(try cluster.driver().apply().text.contains("its firewall cannot be probed"))
         #expect(!hasStoppedAService(cluster))

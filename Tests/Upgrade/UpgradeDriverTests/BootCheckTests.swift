@@ -106,7 +106,7 @@ import Testing
         let cluster = TwoSidedCluster(.cutover, size: 2)
         cluster.interceptor = { node, request in
             guard isDeaf, node.name == "n2", case .change(.shell(.testBootCheck)) = request else { return nil }
-            return .failure(Obstacle(.stepFailed, "hears nothing"))
+            return .failure(DriverFinding(.stepFailed, "hears nothing"))
         }
         let events = try afterHandovers(cluster).events
         #expect(events.contains { $0.line.contains("check at boot gets no answer") } == isDeaf)

@@ -199,7 +199,8 @@ import UpgradeModel
             switch request {
             case .query(.probePorts): return .rounds([PortRound(from: node.name, at: 0, [server: .init(answer)])])
             case .change(.reload): reloads += 1
-            case .change(.start([.quorumDevice])) where !canStart: return .failure(Obstacle(.stepFailed, "it failed"))
+            case .change(.start([.quorumDevice])) where !canStart:
+                return .failure(DriverFinding(.stepFailed, "it failed"))
             case .query(.observe):
                 var report = cluster.report(of: node)
                 report.units[.quorumDevice, default: .init()].isInstalled = true

@@ -158,7 +158,7 @@ import Testing
         cluster.interceptor = { node, request in
             if case .change(.shell(.disable)) = request, hangsSince == nil {
                 hangsSince = cluster.now
-                return .failure(Obstacle(.unreachable, "gives no sign of life"))
+                return .failure(DriverFinding(.unreachable, "gives no sign of life"))
             }
             guard case .query(.observeCman) = request, hangsSince != nil, !node.isNew else { return nil }
             var report = cluster.oldSide.report(of: node)

@@ -28,7 +28,7 @@ import Testing
         let cluster = try cluster(generation)
         cluster.interceptor = { _, request in
             guard case .change(.shell(.acknowledgeFencing)) = request else { return nil }
-            return .failure(Obstacle(.stepFailed, "no answer"))
+            return .failure(DriverFinding(.stepFailed, "no answer"))
         }
         let outcome = try cluster.driver(fenced: "n3").apply()
         #expect(outcome.text.contains("may switch n3 on"), "\(outcome.text)")

@@ -81,7 +81,7 @@ final class Daemons {
         switch query {
         case .readProcesses(let query):
             listings += 1
-            guard !isBroken else { return .failure(Obstacle(.stepFailed, "Python has failed")) }
+            guard !isBroken else { return .failure(DriverFinding(.stepFailed, "Python has failed")) }
             let found = find(query.arguments, readsPidFile: query.neighbours != nil, on: node)
             return .processes(
                 ProcessList(boot: boot(of: node), processes: found.map { .init($0.id, name: "\($0.group)d", start: 1) })

@@ -8,7 +8,7 @@ import UpgradeModel
 
 /// No node that joins or leaves makes a manager move the service db without its ledger.
 @Suite struct FailbackTests {
-    private static let refusal = Obstacle(.stepFailed, "no room")
+    private static let refusal = DriverFinding(.stepFailed, "no room")
 
     /// db goes to Pacemaker once one node is upgraded, and its domain prefers `favourite`.
     private static func shop(

@@ -132,7 +132,7 @@ import UpgradeModel
         late.options.deadline = 0
         #expect(try late.apply().reason == .deadline)
         cluster.interceptor = { _, request in
-            if case .query(.simulate) = request { .failure(Obstacle(.stepFailed, "no answer")) } else { nil }
+            if case .query(.simulate) = request { .failure(DriverFinding(.stepFailed, "no answer")) } else { nil }
         }
         #expect(try tester(cluster).apply().outcome == .failed)
         #expect(cluster.journal.allSatisfy { $0.move == nil })

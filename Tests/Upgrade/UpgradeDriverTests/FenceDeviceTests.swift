@@ -58,7 +58,7 @@ import UpgradeModel
         var targets: [String] = []
         admin.cluster.interceptor = { node, request, reply in
             if case .query(.probeFencing(let running, _)) = request { targets = running }
-            return node == "node2" ? .failure(Obstacle(.unreachable, "does not answer")) : reply
+            return node == "node2" ? .failure(DriverFinding(.unreachable, "does not answer")) : reply
         }
         let driver = try admin.driver()
         try driver.waitForGate(driver.procedure.visit(admin.plan.nodes[0], .upgrade).gate(.online, [.fencing]))

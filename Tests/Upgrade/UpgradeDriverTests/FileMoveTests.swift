@@ -6,7 +6,7 @@ import Testing
 
 /// Wherever the service db runs, its ledger has every order that it has acknowledged.
 @Suite struct FileMoveTests {
-    private static let refusal = Obstacle(.stepFailed, "no room")
+    private static let refusal = DriverFinding(.stepFailed, "no room")
 
     @Test(arguments: [(UpgradePlan.Method.cutover, 2), (.cutover, 4), (.bridge, 3), (.bridge, 5)])
     func aHandoverAndItsRollbackLoseNoOrder(method: UpgradePlan.Method, size: Int) throws {

@@ -169,7 +169,7 @@ import UpgradeModel
             // A probe gets a sound survey, so that only its own answer is at fault.
             if check.phase == .probe, reply.asReport != nil || reply.asCatalog != nil { return reply }
             switch fault {
-            case .timesOut: return .failure(Obstacle(.unreachable, "did not answer in time"))
+            case .timesOut: return .failure(DriverFinding(.unreachable, "did not answer in time"))
             case .goesMissing: return reply.asVerdicts.map { .verdicts($0.filter { $0.key != check }) }
             case .answersAnotherQuestion: return .done
             case .fails: break

@@ -68,7 +68,7 @@ final class Kernels {
         let isMounted = node.active.contains("db")
         switch change {
         case .writeProof(let token, _):
-            guard isMounted, hasRoom() else { return .failure(Obstacle(.stepFailed, "No space left on device")) }
+            guard isMounted, hasRoom() else { return .failure(DriverFinding(.stepFailed, "No space left on device")) }
             proof = token
         case .removeProof: if isMounted { proof = nil }
         default: break
@@ -78,7 +78,7 @@ final class Kernels {
 
     private func reply(to query: DeviceQuery, on node: TwoSidedCluster.Node) -> AgentReply {
         let remnant = remnants[node.name]
-        guard remnant != .unknown else { return .failure(Obstacle(.stepFailed, Remnant.unknown.text)) }
+        guard remnant != .unknown else { return .failure(DriverFinding(.stepFailed, Remnant.unknown.text)) }
         let runs = node.active.contains("db") && !isBlind
         var report = DeviceReport()
         report.fileSystems = query.fileSystems.map {

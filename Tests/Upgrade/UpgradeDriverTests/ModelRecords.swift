@@ -43,7 +43,7 @@ final class ModelRecords: SystemRecords {
 
     func updateFiles(on node: String, for services: [String]?, withQueues: Bool) throws -> FileUpdate {
         calls.append("update \(node)")
-        guard canUpdate else { throw Obstacle(.stepFailed, "no room") }
+        guard canUpdate else { throw DriverFinding(.stepFailed, "no room") }
         if services?.contains(Self.service) != false { ledgers[FileHost(node, isNew: true)] = recorded }
         return update
     }

@@ -133,7 +133,7 @@ import Testing
         let cluster = TwoSidedCluster(.cutover, size: 4)
         _ = try cluster.driver().apply()
         cluster["n2"].file.version += 1
-        cluster.interceptor = { node, _ in node.name == "n3" ? .failure(Obstacle(.unreachable, "ssh")) : nil }
+        cluster.interceptor = { node, _ in node.name == "n3" ? .failure(DriverFinding(.unreachable, "ssh")) : nil }
         #expect(try cluster.driver().apply().outcome == .failed)
         #expect(!cluster.journal.contains { $0.step == .republish })
     }

@@ -169,7 +169,7 @@ import Testing
             if isOwner { writes += 1 }
             report.contents["/dev/sdb"] = isOwner ? "\(writes)" : isCopy ? "copy" : "\(writes - 1)"
         }
-        #expect(kernels.cluster.driver().deviceObstacles().map(\.check) == (isCopy ? [.sameDisk] : []))
+        #expect(kernels.cluster.driver().deviceFindings().map(\.check) == (isCopy ? [.sameDisk] : []))
     }
 
     @Test func nothingStopsIfTheGiverCannotReadItsDisk() throws {

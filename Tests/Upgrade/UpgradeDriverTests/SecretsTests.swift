@@ -33,7 +33,9 @@ import Testing
 
     @Test func theErrorOfANodeIsMaskedToo() throws {
         let admin = Administrator.patching(replicating: .pgsqlms)
-        admin.cluster.interceptor = { $2.asAnswer == nil ? $2 : .failure(Obstacle(.stepFailed, "psql: password=Z")) }
+        admin.cluster.interceptor = {
+            $2.asAnswer == nil ? $2 : .failure(DriverFinding(.stepFailed, "psql: password=Z"))
+        }
         #expect(try admin.apply().text.contains("psql: password=***)"))
     }
 }

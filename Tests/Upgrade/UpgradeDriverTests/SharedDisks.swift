@@ -103,7 +103,7 @@ final class SharedDisks {
             return .answers(probes.mapValues { _ in .yes })
         case .query(.readDevices):
             guard hasProbes || !node.isNew || !hasBeenStarted else {
-                return .failure(Obstacle(.stepFailed, "not checked"))
+                return .failure(DriverFinding(.stepFailed, "not checked"))
             }
             let isInUse = hasNewMounts && node.units.contains(.pacemaker) || lingering.contains(node.name)
             var report = DeviceReport()
@@ -130,7 +130,7 @@ final class SharedDisks {
         switch change {
         case .shell(.storage(.release)):
             armed.remove(node.name)
-            guard !busy.contains(node.name) else { return .failure(Obstacle(.stepFailed, "target is busy")) }
+            guard !busy.contains(node.name) else { return .failure(DriverFinding(.stepFailed, "target is busy")) }
             oldMounts.remove(node.name)
         case .shell(.storage(.unmount)): oldMounts.remove(node.name)
         case .shell(.storage(.removeMappings)): if !oldMounts.contains(node.name) { activated.remove(node.name) }

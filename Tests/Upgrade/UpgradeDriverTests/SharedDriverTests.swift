@@ -35,7 +35,7 @@ import UpgradeModel
         func fence() throws -> DriverOutcome { try cluster.driver(fenced: "n2") { $0.fences = true }.apply() }
         _ = try cluster.driver().apply()
         #expect(try fence().outcome == .failed && cluster["n2"].isOn)
-        cluster.interceptor = { node, _ in node.name == "n2" ? .failure(Obstacle(.unreachable, "ssh")) : nil }
+        cluster.interceptor = { node, _ in node.name == "n2" ? .failure(DriverFinding(.unreachable, "ssh")) : nil }
         #expect(try cluster.driver().apply().remedy?.contains("--fence n2") == true)
         #expect(try fence().reason == .pointOfNoReturn)
         #expect(!cluster["n2"].isOn && cluster.active(onNew: true) == all)

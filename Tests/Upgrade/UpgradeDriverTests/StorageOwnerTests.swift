@@ -208,7 +208,7 @@ import Testing
         #expect(cluster.journal.count { $0.step == .confirmRepair } == 1)
     }
 
-    @Test func aDoubleMountOfGFS2IsRecordedBehindAnotherObstacle() throws {
+    @Test func aDoubleMountOfGFS2IsRecordedBehindAnotherFinding() throws {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         let disks = SharedDisks(cluster)
         for _ in 0..<2 { _ = try cluster.driver().apply() }

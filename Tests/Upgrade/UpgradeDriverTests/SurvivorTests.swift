@@ -57,7 +57,7 @@ import Testing
         let admin = Administrator.patching(replicating: .pgsqlms)
         stopFirstNode(admin)
         #expect(try confirm(admin).outcome == .unusable)
-        admin.cluster.interceptor = { $0 == "node2" ? .failure(Obstacle(.unreachable, "no route")) : $2 }
+        admin.cluster.interceptor = { $0 == "node2" ? .failure(DriverFinding(.unreachable, "no route")) : $2 }
         #expect(try confirm(admin).seen.map(\.check) == [.alone] && admin.cluster.harm.isEmpty)
     }
 

@@ -45,7 +45,8 @@ import Testing
     }
 
     @Test(arguments: [
-        AgentReply.testStart(failure), .testStart(.init(output: "")), .done, .failure(Obstacle(.stepFailed, "no tar")),
+        AgentReply.testStart(failure), .testStart(.init(output: "")), .done,
+        .failure(DriverFinding(.stepFailed, "no tar")),
     ])
     func noServiceStopsWithoutAPass(reply: AgentReply) throws {
         replies = ["db@n2": reply, "web@n1": reply]

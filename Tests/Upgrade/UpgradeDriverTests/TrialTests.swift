@@ -73,7 +73,7 @@ import UpgradeModel
         admin.cluster.interceptor = { node, request, reply in
             guard case .change(.hastenFencing(let target)) = request else { return editor(node, request, reply) }
             fences.append("\(target) by \(node)")
-            return .failure(Obstacle(.stepFailed, "No fence device"))
+            return .failure(DriverFinding(.stepFailed, "No fence device"))
         }
         var warnings = 0
         inTrial(of: admin) {

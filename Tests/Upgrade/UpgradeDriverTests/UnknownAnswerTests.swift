@@ -7,7 +7,7 @@ import Testing
 /// What the gates of a move from cman make of a probe without an answer.
 @Suite struct UnknownAnswerTests {
     /// What stops the first handover if each query that `reply` answers gets that reply.
-    private func obstacle(_ reply: @escaping (NodeQuery) -> AgentReply?) throws -> Obstacle {
+    private func finding(_ reply: @escaping (NodeQuery) -> AgentReply?) throws -> DriverFinding {
         let cluster = TwoSidedCluster(.cutover, size: 2)
         _ = try cluster.driver().apply()
         cluster.interceptor = { _, request in
@@ -21,7 +21,7 @@ import Testing
 
     @Test func theWaiverOfAProbeCoversOnlyItsCause() throws {
         let found = try ["one cause", "another"].map { cause in
-            try obstacle { query in
+            try finding { query in
                 guard case .probeByShell(let probes) = query else { return nil }
                 return .answers(probes.mapValues { _ in .unknown(cause: cause) })
             }
@@ -31,9 +31,9 @@ import Testing
     }
 
     @Test func noGateWaitsForAProgramThatTheAgentMisses() throws {
-        let found = try obstacle { query in
+        let found = try finding { query in
             guard case .simulate = query else { return nil }
-            return .failure(Obstacle(.stepFailed, "crm_simulate is not installed"))
+            return .failure(DriverFinding(.stepFailed, "crm_simulate is not installed"))
         }
         #expect(found.timeout == 0 && found.text.contains("pacemaker-cli"))
     }

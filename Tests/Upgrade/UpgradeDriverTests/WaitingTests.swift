@@ -48,7 +48,8 @@ import UpgradeModel
         var texts: [String] = []
         admin.cluster.listener = { if $0.event == .waiting { texts.append($0.text) } }
         admin.cluster.interceptor = { node, _, reply in
-            node == "node2" && (300...360).contains(admin.cluster.now) ? .failure(Obstacle(.unreachable, "ssh")) : reply
+            node == "node2" && (300...360).contains(admin.cluster.now)
+                ? .failure(DriverFinding(.unreachable, "ssh")) : reply
         }
         #expect(try admin.apply().reason == .firstNode && texts == ["waiting for the node to reboot"])
     }

@@ -16,7 +16,7 @@ import Testing
 
     @Test func findingsThatDifferOnlyAfterAColonHaveTheirOwnWaivers() {
         let waivers = ["db: /a has another owner", "db: /b has another owner"].map {
-            Obstacle(.resource, node: "n1", $0).offering(.data).waiver
+            DriverFinding(.resource, node: "n1", $0).offering(.data).waiver
         }
         #expect(waivers[0] != waivers[1])
     }
@@ -84,7 +84,7 @@ import Testing
 
     @Test func namesItsFindingInWordsAndKeepsTheFormerName() throws {
         let text = "web is not valid (no such user): correct the system"
-        let waiver = try #require(Obstacle(.resource, node: "n1", text).offering(.validation).waiver)
+        let waiver = try #require(DriverFinding(.resource, node: "n1", text).offering(.validation).waiver)
         #expect(waiver.text == "validation:web-is-not-valid-no-such-user-correct-the-system@n1")
         let former = try #require(Waiver(parsing: "validation:4c313914@n1"))
         #expect(

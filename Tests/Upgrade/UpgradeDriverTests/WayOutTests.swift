@@ -28,7 +28,7 @@ import UpgradeModel
             let kind = text.filter { !$0.isNumber }
             moment -= 1
             if moment == 0 { command = kind }
-            return kind == command ? .failure(Obstacle(.stepFailed, "`\(text)` fails")) : nil
+            return kind == command ? .failure(DriverFinding(.stepFailed, "`\(text)` fails")) : nil
         }
     }
 
@@ -124,7 +124,11 @@ import UpgradeModel
         let cluster = TwoSidedCluster(.cutover, size: 2)
         _ = try cluster.driver().apply()
         cluster.interceptor = { _, request in
-            if case .change(.shell(.activate)) = request { .failure(Obstacle(.stepFailed, "it fails")) } else { nil }
+            if case .change(.shell(.activate)) = request {
+                .failure(DriverFinding(.stepFailed, "it fails"))
+            } else {
+                nil
+            }
         }
         for line in Self.course { #expect(try cluster.type(line).outcome == .failed && runsAll(cluster)) }
         cluster.rebootOldNodes()
@@ -135,7 +139,11 @@ import UpgradeModel
         let cluster = TwoSidedCluster(.cutover, size: 2)
         _ = try cluster.driver().apply()
         cluster.interceptor = { _, request in
-            if case .change(.shell(.activate)) = request { .failure(Obstacle(.stepFailed, "it fails")) } else { nil }
+            if case .change(.shell(.activate)) = request {
+                .failure(DriverFinding(.stepFailed, "it fails"))
+            } else {
+                nil
+            }
         }
         #expect(try cluster.driver().apply().outcome == .failed)
         cluster.interceptor = { _, _ in nil }

@@ -74,7 +74,7 @@ import UpgradeDriver
         #expect(try find("a\n", "a\nb\n") == copy("a\n"))
         #expect(try find("b\n", "b\n") == copy("b\n"))
         #expect(try AgentCorrections.find(in: ["n1": copy("of a package")], installers: "") == [])
-        #expect(throws: Obstacle.self) { try find("a\n", "b\n") }
+        #expect(throws: DriverFinding.self) { try find("a\n", "b\n") }
     }
 
     @Test func aRunningServerIsMeasured() throws {

@@ -60,7 +60,7 @@ import UpgradeModel
         #expect(try SmallFile.read(path) == Array(Self.conf.replacing("\"7\"", with: "\"8\"").utf8))
         let record = try JSON.read(CommandRecord.self, from: SmallFile.read("\(folder.path)/log"))
         #expect(record.command == "write \(path), version 8" && record.status == 0)
-        let isRefused = if case .failure(let obstacle) = write(as: "second") { obstacle.isOf(.locked) } else { false }
+        let isRefused = if case .failure(let finding) = write(as: "second") { finding.isOf(.locked) } else { false }
         #expect(isRefused)
     }
 
@@ -74,10 +74,10 @@ import UpgradeModel
     }
 
     @Test func aChangeThatNeverEndsDoesNotAdviseTheQueryTimeout() {
-        let late = NodeShell { _, _, _ in .failure(Obstacle(Problem(.unknown, "raise --query-timeout"))) }
+        let late = NodeShell { _, _, _ in .failure(DriverFinding(Problem(.unknown, "raise --query-timeout"))) }
         let agent = ShellAgent(shell: late, node: "a", host: nil, owner: .init(plan: "", driver: ""), clusterConf: nil)
         let reply = agent.answer(.change(.disable(service: "db"))).reply
-        let text = if case .failure(let obstacle) = reply { obstacle.sentence } else { "" }
+        let text = if case .failure(let finding) = reply { finding.sentence } else { "" }
         #expect(text.contains("still runs after an hour") && !text.contains("--query-timeout"))
     }
 
@@ -85,8 +85,8 @@ import UpgradeModel
         let killed = "sleep() { /bin/sleep 0.2; sh -c 'kill $$'; }\n"
         var disturbed = NodeShell { [shell] in shell.transport(killed + $0, $1, $2) }
         disturbed.queryTimeout = 2
-        let obstacle = #expect(throws: Obstacle.self) { try disturbed.ask([ShellCommand("/bin/sleep 50")]) }
-        #expect(obstacle?.sentence.contains("was killed") == true)
+        let finding = #expect(throws: DriverFinding.self) { try disturbed.ask([ShellCommand("/bin/sleep 50")]) }
+        #expect(finding?.sentence.contains("was killed") == true)
     }
 
     @Test func anAbortedRequestCountsOnlyIfRgmanagerStartsTheService() throws {

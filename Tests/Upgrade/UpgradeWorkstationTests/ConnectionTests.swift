@@ -28,7 +28,8 @@ import UpgradeDriver
     func badOutputIsAClearError(script: String, message: String) throws {
         let connection = try AgentConnection("/bin/sh", ["-c", script])
         #expect(
-            #expect(throws: Obstacle.self) { try connection.receive(until: deadline) }?.text.contains(message) == true
+            #expect(throws: DriverFinding.self) { try connection.receive(until: deadline) }?.text.contains(message)
+                == true
         )
     }
 
@@ -36,10 +37,10 @@ import UpgradeDriver
         let script = NodeShell.script([ShellCommand("true"), ShellCommand("read line <&7", text: "clustat -x")])
         let connection = try AgentConnection("/bin/sh", ["-c", "exec 7<&0; \(script)"])
         var named: String?
-        var failure: Obstacle?
+        var failure: DriverFinding?
         while named != "clustat -x", MonotonicClock.now() < deadline {
             let soon = MonotonicClock.now() + .milliseconds(100)
-            failure = #expect(throws: Obstacle.self) { try connection.receive(until: soon) { named = $1 } }
+            failure = #expect(throws: DriverFinding.self) { try connection.receive(until: soon) { named = $1 } }
         }
         #expect(failure?.text.hasPrefix("`clustat -x` has not ended") == true && failure?.isOf(.unreachable) == false)
     }
@@ -127,11 +128,11 @@ import UpgradeDriver
         try folder.writeScript("ssh", "exec sleep 600")
         let settings = SSHSession.Settings(version: "", longestSilence: .zero, ssh: "\(folder.path)/ssh")
         let shell = NodeShell(over: SSHSession(to: "a", named: "a", settings), queryTimeout: 1)
-        let obstacle = #expect(throws: Obstacle.self) {
+        let finding = #expect(throws: DriverFinding.self) {
             try shell.run([ShellCommand("clusvcadm -d db")], isRepeatable: false, timeout: .seconds(30))
         }
-        #expect(obstacle?.isOf(.unreachable) == true)
-        #expect(obstacle?.sentence.contains("no sign of life") == true)
+        #expect(finding?.isOf(.unreachable) == true)
+        #expect(finding?.sentence.contains("no sign of life") == true)
     }
 
     @Test func aNodeThatTurnsOutToBeLostIsNoLongerWaitedFor() throws {
@@ -149,7 +150,7 @@ import UpgradeDriver
     @Test func aNodeThatDoesNotReadTimesOut() throws {
         let connection = try AgentConnection("/bin/sleep", ["600"])
         let request = [UInt8](repeating: 0, count: 1 << 21)
-        #expect(throws: Obstacle.self) {
+        #expect(throws: DriverFinding.self) {
             try request.withUnsafeBytes { try connection.send($0, until: MonotonicClock.now()) }
         }
     }
@@ -168,7 +169,9 @@ import UpgradeDriver
         let messages = [output.next(), output.next()]
         #expect(messages.map { if case .response = $0 { true } else { false } } == [true, false])
         output.lineLimit = 10
-        #expect(throws: Obstacle.self) { try Array("\n\(Self.done)".utf8).withUnsafeBytes { try output.append($0) } }
+        #expect(throws: DriverFinding.self) {
+            try Array("\n\(Self.done)".utf8).withUnsafeBytes { try output.append($0) }
+        }
     }
 
     @Test(.enabled(if: geteuid() == 0)) func onlyAnIntactProgramOfRootIsRun() throws {

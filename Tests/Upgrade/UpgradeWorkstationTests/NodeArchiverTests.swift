@@ -36,7 +36,7 @@ import UpgradeDriver
     }
 
     private func failure(of archiver: NodeArchiver) throws -> String {
-        let error = #expect(throws: Obstacle.self) { try archiver.take(Self.subject, after: nil) { _ in } }
+        let error = #expect(throws: DriverFinding.self) { try archiver.take(Self.subject, after: nil) { _ in } }
         #expect(try FileManager.default.contentsOfDirectory(atPath: "\(archiver.path)/oak") == [])
         return error?.text ?? ""
     }

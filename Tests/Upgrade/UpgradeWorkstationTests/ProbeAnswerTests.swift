@@ -127,7 +127,7 @@ import UpgradeDriver
         let lock = try folder.write("lock", "")
         var impatient = shell
         impatient.queryTimeout = 1
-        let failure = #expect(throws: Obstacle.self) {
+        let failure = #expect(throws: DriverFinding.self) {
             try impatient.ask([
                 ShellCommand("flock \(lock) sh -c 'sleep 600; :'", text: "clustat -x"), ShellCommand(":"),
             ])

@@ -82,9 +82,9 @@ import UpgradeModel
             states.filter { $0.value.isActive && $0.value.isEnabled && $0.value.isInstalled }.map(\.key) == [.corosync]
         )
         #expect(states[.sbd]?.isInstalled == false)
-        #expect(throws: Obstacle.self) { try Systemd.states(from: blocks[0]) }
+        #expect(throws: DriverFinding.self) { try Systemd.states(from: blocks[0]) }
         let cut = (blocks.dropLast() + ["LoadState=loaded"]).joined(separator: "\n\n")
-        #expect(throws: Obstacle.self) { try Systemd.states(from: cut) }
+        #expect(throws: DriverFinding.self) { try Systemd.states(from: cut) }
     }
 
     @Test func aSettingIsTheObjectsOwn() throws {

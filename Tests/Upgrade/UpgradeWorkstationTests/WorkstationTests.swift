@@ -104,7 +104,7 @@ import UpgradeDriver
         let first = AgentProtocol.Owner(plan: "a", driver: "here")
         let second = AgentProtocol.Owner(plan: "a", driver: "there")
         try lock.holding(for: first, log: log) { #expect(lock.isBusy) }
-        #expect(throws: Obstacle(.locked, "is being upgraded by a copy of this plan, at here")) {
+        #expect(throws: DriverFinding(.locked, "is being upgraded by a copy of this plan, at here")) {
             try lock.holding(for: second, log: log) {}
         }
         var releases = 0

@@ -12,8 +12,8 @@ package final class Check: Sendable {
         case probe
     }
 
-    /// Only an empty list is a pass. A missing answer is thrown, or is an obstacle like any other.
-    typealias Evaluation = @Sendable (GateEvaluation) throws -> [Obstacle]
+    /// Only an empty list is a pass. A missing answer is thrown, or is a finding like any other.
+    typealias Evaluation = @Sendable (GateEvaluation) throws -> [DriverFinding]
 
     package static let all = Array([ofCluster, ofNodes, ofServices, ofSides, ofHandovers].joined()).sorted {
         $0.name < $1.name
@@ -24,7 +24,7 @@ package final class Check: Sendable {
     package let name: String
     /// Completes "waiting until".
     package let requirement: String
-    /// An instruction. Each obstacle has a more exact one.
+    /// An instruction. Each finding has a more exact one.
     package let remedy: String
     /// What a waiver can cost; nil if there is no waiver.
     package let risk: String?

@@ -22,7 +22,7 @@ extension Check {
         "disconnected",
         requires: "the cluster has disconnected from the node",
         remedy: "Stop the node's connection resource"
-    ) { try $0.snapshot.isOut($0.node) ? [] : [Obstacle(.notMoved, node: $0.node.name, "is connected")] }
+    ) { try $0.snapshot.isOut($0.node) ? [] : [DriverFinding(.notMoved, node: $0.node.name, "is connected")] }
 
     static let stackStopped = Check(
         "stack-stopped",

@@ -85,8 +85,8 @@ package struct Waivers: Codable, Sendable, ExpressibleByArrayLiteral {
     package func contains(_ check: Check) -> Bool { all.contains(Waiver(check)) }
     package func covers(_ waiver: Waiver) -> Bool { all.contains(where: waiver.isNamed) }
 
-    package func covers(_ obstacle: Obstacle) -> Bool {
-        obstacle.check.map(contains) == true || obstacle.waiver.map(covers) == true
+    package func covers(_ finding: DriverFinding) -> Bool {
+        finding.check.map(contains) == true || finding.waiver.map(covers) == true
     }
 
     /// Whether nothing that `check` could find would count.
@@ -107,25 +107,27 @@ struct WaiverRecord: Codable, Sendable {
     var finding: String?
 }
 
-extension Obstacle {
+extension DriverFinding {
     /// Advises the waiver of this finding alone, so its node must be set. A check that offers one has to go on looking
     /// after it, or the waiver would hide further findings.
-    func offering(_ check: Check, of finding: String? = nil, _ lead: String = "; to override this, pass") -> Obstacle {
+    func offering(_ check: Check, of finding: String? = nil, _ lead: String = "; to override this, pass")
+        -> DriverFinding
+    {
         offering(finding.map { Waiver(check, of: $0) } ?? Waiver(check, saying: text, on: node), lead)
     }
 
-    func offering(_ waiver: Waiver, _ lead: String = "; to override this, pass") -> Obstacle {
-        var obstacle = found(by: waiver.check)
-        obstacle.waiver = waiver
-        obstacle.brief = brief ?? [text]
-        obstacle.text += "\(lead) \(waiver.option)"
-        return obstacle
+    func offering(_ waiver: Waiver, _ lead: String = "; to override this, pass") -> DriverFinding {
+        var finding = found(by: waiver.check)
+        finding.waiver = waiver
+        finding.brief = brief ?? [text]
+        finding.text += "\(lead) \(waiver.option)"
+        return finding
     }
 
-    func found(by check: Check) -> Obstacle {
-        var obstacle = self
-        obstacle.check = check
-        return obstacle
+    func found(by check: Check) -> DriverFinding {
+        var finding = self
+        finding.check = check
+        return finding
     }
 }
 
@@ -136,11 +138,11 @@ extension Driver {
     ]
 
     /// Journals the waivers that were `given`, and the `findings` that they have let through, each once.
-    func recordWaivers(_ given: [Waiver] = [], of findings: [Obstacle] = []) throws {
+    func recordWaivers(_ given: [Waiver] = [], of findings: [DriverFinding] = []) throws {
         var records = given.map { WaiverRecord(time: site.now, waiver: $0) }
-        for obstacle in findings {
-            let waiver = options.accepted.all.first { Waivers([$0]).covers(obstacle) }
-            if let waiver { records.append(WaiverRecord(time: site.now, waiver: waiver, finding: obstacle.sentence)) }
+        for finding in findings {
+            let waiver = options.accepted.all.first { Waivers([$0]).covers(finding) }
+            if let waiver { records.append(WaiverRecord(time: site.now, waiver: waiver, finding: finding.sentence)) }
         }
         records.removeAll { new in progress.waivers.contains { $0.waiver == new.waiver && $0.finding == new.finding } }
         guard !records.isEmpty else { return }

@@ -32,7 +32,7 @@ extension Driver {
         clients.add(site.watchPorts(addresses.flatMap(\.endpoints), from: portObservers), of: addresses)
         guard !snapshot.survey.asksOnlyOldNodes else { return }
         let failing = snapshot.survey.ports.filter { state in
-            if case .status? = state.answer { state.obstacle != nil } else { false }
+            if case .status? = state.answer { state.finding != nil } else { false }
         }
         clients.failing = Set(failing.map(\.address.service))
     }

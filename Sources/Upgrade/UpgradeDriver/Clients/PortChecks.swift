@@ -9,7 +9,7 @@ struct PortState: Sendable {
     var owner: String
     var view: PortView
     /// Why a node that was asked has not probed it.
-    var failure: Obstacle?
+    var failure: DriverFinding?
     /// Whether the probe has waited for the greeting that the port had at `plan`.
     var mustGreet = false
 
@@ -21,12 +21,16 @@ struct PortState: Sendable {
     var endpoint: Endpoint { address.endpoint(of: port) }
 
     /// Nil if it answers.
-    var obstacle: Obstacle? {
+    var finding: DriverFinding? {
         let subject = "\(endpoint.text) of \(address.service)"
         guard let answer else {
             let cause = failure.map { " (\($0.sentence))" } ?? ""
             let text = "it is unknown whether \(subject) answers\(cause)"
-            return Obstacle(Problem(.unknown, text)).offering(.ports, of: endpoint.text, "; to go on regardless, pass")
+            return DriverFinding(Problem(.unknown, text)).offering(
+                .ports,
+                of: endpoint.text,
+                "; to go on regardless, pass"
+            )
         }
         guard !isServed else { return nil }
         let observer = view.remote?.node ?? owner
@@ -48,7 +52,7 @@ struct PortState: Sendable {
                 "answered at `plan`, and now does not answer \(observer): check the address, and the firewall"
             }
         let text = "\(subject) \(fault); if that is intended, pass --ignore-port \(Shell.word(endpoint.text))"
-        return Obstacle(.port, node: owner, text)
+        return DriverFinding(.port, node: owner, text)
     }
 }
 
@@ -75,11 +79,11 @@ extension UpgradeSite {
         }
         guard !targets.isEmpty else { return [] }
         var rounds: [PortRound] = []
-        var failures: [Obstacle] = []
+        var failures: [DriverFinding] = []
         for answer in ask(.probePorts(targets), on: Array(nodes.prefix(Self.observerLimit)), for: \.asRounds) {
             switch answer.result {
             case .success(let own): rounds += own
-            case .failure(let obstacle): failures.append(obstacle)
+            case .failure(let finding): failures.append(finding)
             }
         }
         return running.flatMap { address, owner in
@@ -102,19 +106,21 @@ extension ClusterSnapshot {
     }
 
     /// Other checks object to a service that does not run.
-    var silentPorts: [Obstacle] { survey.ports.compactMap(\.obstacle) }
+    var silentPorts: [DriverFinding] { survey.ports.compactMap(\.finding) }
 
     /// The same for ports whose resources have just started, and which `isOnTrial` selects. Each may take its time.
-    func silentPorts(onTrial isOnTrial: (PortState) -> Bool) -> [Obstacle] {
+    func silentPorts(onTrial isOnTrial: (PortState) -> Bool) -> [DriverFinding] {
         survey.ports.filter(isOnTrial).compactMap { state in
-            guard state.answer != nil else { return state.obstacle }
-            var obstacle = state.obstacle?.lasting(plan.delay(of: state.port, at: state.address))
-            obstacle?.starting = state.endpoint.text
-            obstacle?.text += "; if it only needs longer, raise --start-timeout"
-            return obstacle
+            guard state.answer != nil else { return state.finding }
+            var finding = state.finding?.lasting(plan.delay(of: state.port, at: state.address))
+            finding?.starting = state.endpoint.text
+            finding?.text += "; if it only needs longer, raise --start-timeout"
+            return finding
         }
     }
 
     /// With Pacemaker, after a move. A port that stays silent on an updated node calls for a retreat.
-    var silentPortsAfterMove: [Obstacle] { silentPorts { _ in true }.map { $0.isOf(.port) ? blamingUpdate($0) : $0 } }
+    var silentPortsAfterMove: [DriverFinding] {
+        silentPorts { _ in true }.map { $0.isOf(.port) ? blamingUpdate($0) : $0 }
+    }
 }

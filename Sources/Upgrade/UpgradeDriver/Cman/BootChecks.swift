@@ -132,7 +132,7 @@ extension CmanMethod {
         noteBootCheck("gets no answer, so keep a fenced node off, and reboot no other", answers)
     }
 
-    private func noteBootCheck(_ fault: String, _ causes: [Obstacle]) {
+    private func noteBootCheck(_ fault: String, _ causes: [DriverFinding]) {
         let text = (["The check at boot \(fault)"] + causes.prefix(1).map(\.sentence)).joined(separator: ". ")
         site.report(DriverEvent(event: .notice, time: site.now, node: nil, text: text))
     }

@@ -60,10 +60,10 @@ extension CmanMethod: MethodAdvice {
 
     // MARK: Failures
 
-    func adviceForLostNode(among obstacles: [Obstacle], on snapshot: ClusterSnapshot?) -> String? {
+    func adviceForLostNode(among findings: [DriverFinding], on snapshot: ClusterSnapshot?) -> String? {
         let state = state
         let silent = (state.isPastPointOfNoReturn ? [] : state.oldNodes + state.newNodes).filter { node in
-            obstacles.contains { $0.isOf(.unreachable) && $0.node == node.name }
+            findings.contains { $0.isOf(.unreachable) && $0.node == node.name }
         }
         let indispensable = shiftedVotes(in: snapshot)?.quorumDependsOn ?? []
         // Such a node may be lost to the cluster's network, and still answer ssh.

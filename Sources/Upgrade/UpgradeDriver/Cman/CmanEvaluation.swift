@@ -5,7 +5,7 @@ import UpgradeModel
 /// What the checks look at while the cluster has two sides.
 extension GateEvaluation {
     var sides: CmanSnapshot {
-        get throws(Obstacle) {
+        get throws(DriverFinding) {
             guard let sides = snapshot.cman else { throw misplacedCheck }
             return sides
         }
@@ -53,7 +53,7 @@ extension GateEvaluation {
         }
     }
 
-    func oldSideFaults() throws -> [Obstacle] {
+    func oldSideFaults() throws -> [DriverFinding] {
         let faults = try sides.cmanHealth(of: oldSide)
         // A gate asks its probes only after the other checks, and a double mount must be recorded while it lasts.
         let hasLocks = try oldSide.contains { snapshot.survey.cman[$0.name]?.lockUsers.isEmpty == false }
@@ -68,7 +68,7 @@ extension GateEvaluation {
 
     /// A failed resource may be the reason for a rollback. After the loss of an old node, the visited one may have the
     /// vote that the ring lacks.
-    func newSideFaults(isReturning: Bool = false) throws -> [Obstacle] {
+    func newSideFaults(isReturning: Bool = false) throws -> [DriverFinding] {
         let isExcused = try isRingExpendable || isReturning && sides.isUnbridged
         let awaitsVote = try isExcused || sides.state.hasLostOldNode && [.system, .corosync].contains(gate.name)
         return try sides.pacemakerHealth(of: newSide).filter {
@@ -76,12 +76,12 @@ extension GateEvaluation {
         }
     }
 
-    func sideFaults() throws -> [Obstacle] {
+    func sideFaults() throws -> [DriverFinding] {
         try sides.pacemakerHealth(of: newSide) + sides.doubleOwners()
             + sides.bridgeHealth(between: oldSide, and: newSide)
     }
 
-    func outagesOnEitherSide() throws -> [Obstacle] {
+    func outagesOnEitherSide() throws -> [DriverFinding] {
         let state = try sides.state
         // Only the rest of the visit and their handover can bring these back.
         let orphans = state.oldServices.filter(state.isOrphaned)
@@ -95,11 +95,11 @@ extension GateEvaluation {
         let text =
             "has the last old system, and starting its cman is unsafe, because the lost node could return with "
             + "a quorum of its own: back it up, and run `\(command)`, which starts the services after its upgrade"
-        return [Obstacle(.outage, node: gate.node?.name, options.completingCommands(in: text)).final]
+        return [DriverFinding(.outage, node: gate.node?.name, options.completingCommands(in: text)).final]
     }
 
     /// A node that joins can get a service as soon as its Pacemaker runs, so it is asked with a peer's CIB.
-    func fenceFaultsOfNewSide() throws -> [Obstacle] {
+    func fenceFaultsOfNewSide() throws -> [DriverFinding] {
         let running = try (oldSide + newSide).map(\.name)
         guard gate.name == .corosync else { return try fenceFaults(on: newSide.map(\.name), against: running) }
         let live = try newSide.last.map { try site.ask(.readCIB, on: $0.name, for: \.asText) }
@@ -107,14 +107,14 @@ extension GateEvaluation {
         return try fenceFaults(on: [node.name], against: running + [node.name], cib: cib)
     }
 
-    func missingConsent() throws -> [Obstacle] {
+    func missingConsent() throws -> [DriverFinding] {
         guard !options.passesPointOfNoReturn, try !sides.state.isPastPointOfNoReturn else { return [] }
         let text = "is the last node with cman: pass --past-point-of-no-return"
-        return [Obstacle(.pointOfNoReturn, node: try node.name, text).final]
+        return [DriverFinding(.pointOfNoReturn, node: try node.name, text).final]
     }
 
     /// The nodes that stay when the gate's node leaves, or the old side when services return.
-    func outdatedCopies() throws -> [Obstacle] {
+    func outdatedCopies() throws -> [DriverFinding] {
         let state = try sides.state
         let replicas = try handovers.flatMap { state.storage(of: $0).replicas }
         guard let node = gate.node else { return try sharedStorage.staleCopies(of: replicas, on: state.oldNodes) }
@@ -124,7 +124,7 @@ extension GateEvaluation {
         return try sharedStorage.staleCopies(of: replicas.filter { $0.nodes.contains(node.name) }, on: others)
     }
 
-    func replicaLag() throws -> [Obstacle] {
+    func replicaLag() throws -> [DriverFinding] {
         let state = try sides.state
         return try sharedStorage.lag(of: handovers.flatMap { state.storage(of: $0).replicas }, on: oldSide + newSide)
     }

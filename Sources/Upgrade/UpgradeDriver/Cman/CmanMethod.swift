@@ -168,7 +168,7 @@ final class CmanMethod: MethodProcedure {
     func runSteps(of phase: Phase, _ steps: () -> [Step]) throws {
         if case .handBack = phase, site.state(ofRun: state.journal.conversionRun) == .running {
             let text = "the hook \(Hook.convertData.rawValue) is still running, and needs the storage: wait for it"
-            throw driver.failure(at: nil, nil, [Obstacle(.hookRunning, text)])
+            throw driver.failure(at: nil, nil, [DriverFinding(.hookRunning, text)])
         }
         try shiftVotes()
         for id in steps().map(\.id) {

@@ -14,34 +14,35 @@ extension CmanMethod: MethodObservation {
         sides(of: snapshot).addObservations(to: &entry)
     }
 
-    func problems(in snapshot: ClusterSnapshot, isRunning: Bool) -> [Obstacle] {
+    func problems(in snapshot: ClusterSnapshot, isRunning: Bool) -> [DriverFinding] {
         let gate = GateDefinition(.next, [.cmanHealthy, .bothSidesHealthy])
-        var problems = GateEvaluation(gate, on: snapshot, site: site, options: options).obstacles(to: gate.checks)
+        var problems = GateEvaluation(gate, on: snapshot, site: site, options: options).findings(of: gate.checks)
         // The probe opens the devices for a moment, which could fail a step of the running handover.
         if !isRunning || state.journal.handover == nil {
             problems = (DeviceChecks(snapshot: sides(of: snapshot), site: site).intrusions() + problems).distinct
         }
-        problems += snapshot.survey.ports.filter { $0.answer == nil }.compactMap(\.obstacle)
+        problems += snapshot.survey.ports.filter { $0.answer == nil }.compactMap(\.finding)
         if !isRunning, progress.hasStarted(.publish), Republication(sides(of: snapshot)) != nil {
             let text = "the old side has different versions of cluster.conf: `apply` or `rollback` repairs that"
-            problems.append(Obstacle(.filesChanged, text))
+            problems.append(DriverFinding(.filesChanged, text))
         }
         if !isRunning, state.hasShiftedVotes || state.awaitsVoteShift,
             state.shiftingVotes(seen: sides(of: snapshot)) != nil
         {
             let text = "the votes are not as planned, so services may need the bridge: `apply` or `rollback` sets them"
-            problems.append(Obstacle(Problem(.noMargin, text)))
+            problems.append(DriverFinding(Problem(.noMargin, text)))
         }
         if !isRunning, let move = state.journal.failover.openMove {
             let text = "the \(move.task) was interrupted: `apply` or `finish` returns the service"
-            problems.append(Obstacle(.ban, text))
+            problems.append(DriverFinding(.ban, text))
         }
         for service in isRunning ? [] : state.journal.relocations.keys.sorted() {
             let text = "the move of \(service) was interrupted: `apply` or `rollback` completes it"
-            problems.append(Obstacle(.stepFailed, text))
+            problems.append(DriverFinding(.stepFailed, text))
         }
         problems += state.problemsOfBans(owners: sides(of: snapshot).owners)
-        return problems + state.journal.fencedNodes.sorted().map { Obstacle(.cman, node: $0, "is fenced: keep it off") }
+        return problems
+            + state.journal.fencedNodes.sorted().map { DriverFinding(.cman, node: $0, "is fenced: keep it off") }
     }
 
     func services(in snapshot: ClusterSnapshot) -> [ServiceStatus]? {
@@ -128,7 +129,7 @@ extension CmanMethod: MethodObservation {
 
 extension Driver {
     /// For `plan`: why the services of a cman cluster could not be moved now, including what has been waived.
-    package func cmanObstacles() -> [Obstacle] {
+    package func cmanFindings() -> [DriverFinding] {
         guard let sides = surveyCluster().cman else { return [] }
         let faults = sides.cmanHealth(of: plan.nodes) + plan.nodes.flatMap { sides.margin(without: $0) }
         guard faults.isEmpty else { return faults }
@@ -137,8 +138,8 @@ extension Driver {
     }
 
     /// For `plan`: why the kernels could not prove that a side has given the storage up.
-    package func deviceObstacles() -> [Obstacle] {
+    package func deviceFindings() -> [DriverFinding] {
         let gate = GateDefinition(.leave, [.devicesKnown])
-        return GateEvaluation(gate, on: surveyCluster(), site: site, options: options).obstacles(to: gate.checks)
+        return GateEvaluation(gate, on: surveyCluster(), site: site, options: options).findings(of: gate.checks)
     }
 }

@@ -95,8 +95,10 @@ struct CmanSnapshot {
     }
 
     /// The silence of each of `nodes`, or a step that still runs there, or else what `examine` finds.
-    func obstacles(on nodes: [UpgradePlan.Node], _ examine: (CmanReport) -> [Obstacle] = { _ in [] }) -> [Obstacle] {
-        nodes.flatMap { node -> [Obstacle] in
+    func findings(on nodes: [UpgradePlan.Node], _ examine: (CmanReport) -> [DriverFinding] = { _ in [] })
+        -> [DriverFinding]
+    {
+        nodes.flatMap { node -> [DriverFinding] in
             guard let report = survey.cman[node.name] else { return [cluster.silence(of: node)] }
             return (report.isBusy ? [.earlierStep] : examine(report)).map { $0.on(node.name) }
         }
@@ -156,7 +158,7 @@ extension UpgradeSite {
             for answer in ask(query, on: names, for: value) {
                 switch answer.result {
                 case .success(let found): values[answer.node] = found
-                case .failure(let obstacle): survey.failures[answer.node] = obstacle
+                case .failure(let finding): survey.failures[answer.node] = finding
                 }
             }
             return values
@@ -180,7 +182,7 @@ extension UpgradeSite {
         for answer in ask(.readBridge, on: hosts, for: \.asBridge) {
             switch answer.result {
             case .success(let report): survey.bridges[answer.node] = report
-            case .failure(let obstacle): survey.silentBridges[answer.node] = obstacle
+            case .failure(let finding): survey.silentBridges[answer.node] = finding
             }
         }
         return survey

@@ -4,7 +4,7 @@ extension CmanMethod: MethodSupervision {
     func record(_: Step.Preliminary, for _: UpgradePlan.Node, in _: inout JournalEntry, observed: () -> ClusterSnapshot)
     {}
     func tend(_ snapshot: ClusterSnapshot) -> Bool { false }
-    func harm(in snapshot: ClusterSnapshot) -> [Obstacle] { [] }
+    func harm(in snapshot: ClusterSnapshot) -> [DriverFinding] { [] }
     func updateScores(on snapshot: ClusterSnapshot) {}
     func watchHook(of step: Step, on snapshot: ClusterSnapshot) {}
     func abandonRetreat() -> DriverOutcome? { nil }

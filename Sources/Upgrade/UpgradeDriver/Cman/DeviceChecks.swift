@@ -37,18 +37,18 @@ struct DeviceChecks {
     private var state: CmanState { snapshot.state }
 
     /// Why `side` may still use the storage of a handover.
-    func remains(of index: Int, on side: ClusterSide, _ extent: Extent) -> [Obstacle] {
+    func remains(of index: Int, on side: ClusterSide, _ extent: Extent) -> [DriverFinding] {
         let givers = state.nodes(of: side).map(\.name)
         // rgmanager knows nothing of a mount that has outlasted its stop, and could start the service on another node.
         let reports = ask(about: [index], on: givers + (side == .new ? state.oldNodes.map(\.name) : []))
         let found = reports.flatMap { answer in
-            [answer].obstacles { report in
+            [answer].findings { report in
                 let isGiver = givers.contains(answer.node)
                 let uses = state.uses(of: index, in: report).filter { use in
                     guard isGiver else { return use.kind == .fileSystem && !isEnabledInRgmanager(use.service) }
                     return extent.includes(use)
                 }
-                return uses.map { Obstacle(.resource, "still \($0.text): \($0.remedy)") }
+                return uses.map { DriverFinding(.resource, "still \($0.text): \($0.remedy)") }
             }
         }
         let primaries = StorageChecks(snapshot: snapshot, site: site)
@@ -59,7 +59,7 @@ struct DeviceChecks {
 
     /// What a side uses although the other has it. Other checks object to a silent node. The system of `excused` is
     /// about to be replaced.
-    func intrusions(besides excused: UpgradePlan.Node? = nil) -> [Obstacle] {
+    func intrusions(besides excused: UpgradePlan.Node? = nil) -> [DriverFinding] {
         let visit = state.progress.visit
         let joining = visit?.purpose == .upgrade && visit?.hasDone(.stage) == true ? state.visited : nil
         let returning = visit?.hasDone(.startCman) == true ? state.visited : nil
@@ -73,11 +73,11 @@ struct DeviceChecks {
         }
         let reports = ask(about: handovers, on: present(.old) + present(.new))
         let found = handovers.flatMap { intrusions(into: $0, of: sides, reports) }
-        return reports.obstacles { _ in [] } + found + unrepairedFileSystems
+        return reports.findings { _ in [] } + found + unrepairedFileSystems
     }
 
     /// Shows before anything stops that the probe sees each file system where it is mounted, and nowhere else.
-    func blindSpots(of handovers: [Int]) -> [Obstacle] {
+    func blindSpots(of handovers: [Int]) -> [DriverFinding] {
         var measured = state
         for index in handovers { measured.progress.add(measurement(of: index)) }
         let enabled = state.enabledServices
@@ -91,7 +91,7 @@ struct DeviceChecks {
         let idle = handovers.filter { owner(of: $0) != nil }
         let reports = ask(measured.diskQuery(for: idle), on: (state.oldNodes + state.newNodes).map(\.name))
         for answer in reports {
-            faults += [answer].obstacles { report in
+            faults += [answer].findings { report in
                 let local = services.filter { owners[$0.name] == answer.node }
                 let unseen = local.flatMap(measured.fileSystems).filter { own in
                     own.identity != nil && !report.fileSystems.contains { $0.isBusy && $0.name == own.identity }
@@ -102,8 +102,10 @@ struct DeviceChecks {
                     Self.blindSpot("its kernel does not show \($0.device) as in use by \($0.mount)", at: $0.mount)
                 }
                     + uses.filter { !expected.contains($0.device) }.map {
-                        Obstacle(.resource, "\($0.text) without its service: \($0.remedy)").lasting(HandoverChecks.lag)
-                            .found(by: .oneOwner)
+                        DriverFinding(.resource, "\($0.text) without its service: \($0.remedy)").lasting(
+                            HandoverChecks.lag
+                        )
+                        .found(by: .oneOwner)
                     }
             }
         }
@@ -133,14 +135,14 @@ struct DeviceChecks {
     }
 
     /// For nodes that can get the storage while no other node has to answer. Those that do show which disks are meant.
-    func unfitDisks(of handovers: [Int], on nodes: [UpgradePlan.Node]) -> [Obstacle] {
+    func unfitDisks(of handovers: [Int], on nodes: [UpgradePlan.Node]) -> [DriverFinding] {
         let names = nodes.map(\.name)
         let others = (state.oldNodes + state.newNodes).map(\.name).filter {
             !names.contains($0) && snapshot.survey.failures[$0] == nil
         }
         let all = ask(state.diskQuery(for: handovers), on: names + others)
         let reports = all.filter { names.contains($0.node) }
-        return reports.obstacles { _ in [] }
+        return reports.findings { _ in [] }
             + handovers.flatMap { index in
                 let disks = DiskChecks(state: state, index: index, reports: reports.byNode)
                 return disks.copies + disks.gaps(on: names)
@@ -182,7 +184,7 @@ struct DeviceChecks {
         service.map { snapshot.holds(.isEnabled($0)) } == true
     }
 
-    private func intrusions(into index: Int, of sides: [ClusterSide: [String]], _ reports: Reports) -> [Obstacle] {
+    private func intrusions(into index: Int, of sides: [ClusterSide: [String]], _ reports: Reports) -> [DriverFinding] {
         func uses(on side: ClusterSide) -> [(node: String, use: StorageUse)] {
             reports.filter { sides[side, default: []].contains($0.node) }.flatMap { answer in
                 state.uses(of: index, in: (try? answer.result.get()) ?? DeviceReport()).map { (answer.node, $0) }
@@ -195,7 +197,7 @@ struct DeviceChecks {
         let owner = owner(of: index)
         let intruder = owner?.other ?? (state.journal.handover?.isReturning == true ? .new : .old)
         let wrong = uses(on: intruder).filter { owner != nil || double.contains($0.use.subject) }.map { node, use in
-            Obstacle(.twoOwners, node: node, "\(use.text), although the other side has it: \(use.remedy)").final
+            DriverFinding(.twoOwners, node: node, "\(use.text), although the other side has it: \(use.remedy)").final
         }
         let roles = StorageChecks(snapshot: snapshot, site: site).secondPrimaries(
             of: state.storage(of: index).replicas,
@@ -205,23 +207,23 @@ struct DeviceChecks {
         return wrong + roles + record(double)
     }
 
-    private func record(_ double: Set<String>) -> [Obstacle] {
+    private func record(_ double: Set<String>) -> [DriverFinding] {
         var record: DoubleMounts = site.load()
         guard !double.isSubset(of: record.times.keys) else { return [] }
         for subject in double where record.times[subject] == nil { record.times[subject] = site.now }
         do { try site.store(record) } catch {
-            return [Obstacle(.twoOwners, "the double mount cannot be recorded (\(error)): run fsck anyway").final]
+            return [DriverFinding(.twoOwners, "the double mount cannot be recorded (\(error)): run fsck anyway").final]
         }
         return []
     }
 
-    private var unrepairedFileSystems: [Obstacle] {
+    private var unrepairedFileSystems: [DriverFinding] {
         (site.load() as DoubleMounts).times.sorted { $0.key < $1.key }.map { subject, time in
             let text =
                 "\(subject) was mounted on both sides at \(site.clock(time)), and may be damaged: stop its users, "
                 + "unmount it on every node, run fsck on it, start them again, and pass "
                 + Waiver(.fsck, saying: subject).option
-            return Obstacle(.twoOwners, text).final
+            return DriverFinding(.twoOwners, text).final
         }
     }
 
@@ -239,10 +241,10 @@ struct DeviceChecks {
     /// Why the other side may not have the disks that `side` has given up. With `needsProof`, equal bytes that have not
     /// changed do not suffice.
     func otherContents(of index: Int, givenUpBy side: ClusterSide, needsProof: Bool, into verdicts: DiskVerdicts)
-        -> [Obstacle]
+        -> [DriverFinding]
     {
         let reports = ask(state.diskQuery(for: [index]), on: (state.oldNodes + state.newNodes).map(\.name))
-        let silence = reports.obstacles { _ in [] }
+        let silence = reports.findings { _ in [] }
         guard silence.isEmpty else { return silence }
         let marks = state.journal.handover?.marks ?? [:]
         let comparison = comparison(of: index, in: reports, from: side)
@@ -256,7 +258,7 @@ struct DeviceChecks {
         mayLoseDisks: Bool,
         needsProof: Bool,
         into verdicts: DiskVerdicts
-    ) -> [Obstacle] {
+    ) -> [DriverFinding] {
         // A twin that has appeared since the last gate would keep its node out of the comparison.
         let twins = comparison.disks.copies.filter { comparison.receivers.contains($0.node ?? "") }
         let differences = comparison.compare(since: marks, mayLoseDisks: mayLoseDisks, into: verdicts)
@@ -265,18 +267,18 @@ struct DeviceChecks {
     }
 
     /// Pacemaker can move its services to `node` as soon as that has joined.
-    func otherContents(on node: UpgradePlan.Node) -> [Obstacle] {
+    func otherContents(on node: UpgradePlan.Node) -> [DriverFinding] {
         let handovers = state.journal.released.sorted()
         let users = state.resources(of: handovers).map(\.name)
         let copies = state.doubts(about: users, on: [node.name]).filter { $0.verdict == .copy }
-        guard copies.isEmpty else { return copies.compactMap(\.obstacle) }
+        guard copies.isEmpty else { return copies.compactMap(\.finding) }
         return copiesWithoutWriting(of: handovers, on: [node.name]) { disks in
             let unjudged = disks.writableViews.filter { subject, byNode in
                 byNode[node.name].map { !disks.users(of: $0, on: node.name).isEmpty } == true
                     && state.journal.disks[subject, on: node.name] == nil
             }
             return unjudged.map {
-                Obstacle(.resource, node: node.name, "did not show \($0.subject) to its proof: repeat the command")
+                DriverFinding(.resource, node: node.name, "did not show \($0.subject) to its proof: repeat the command")
                     .final
             } + lagOfUnmanagedReplicas(disks, on: [node.name], isReturning: false)
         }
@@ -284,27 +286,27 @@ struct DeviceChecks {
 
     /// For the hold and the dry run, which change nothing: the latest proofs, and the copies that are older than a
     /// mount.
-    var copiesOnUpgradedNodes: [Obstacle] {
+    var copiesOnUpgradedNodes: [DriverFinding] {
         let nodes = state.newNodes.map(\.name).filter { snapshot.survey.failures[$0] == nil }
         let users = state.resources(of: state.handoversWithStorage).map(\.name)
         let known = state.doubts(about: users, on: nodes).filter { proof in
             proof.verdict != .unproved || state.doubtsOfRing.contains(proof)
         }
         let others = nodes.filter { node in !known.contains { $0.node == node } }
-        return known.compactMap(\.obstacle) + copiesWithoutWriting(of: state.handoversWithStorage, on: others)
+        return known.compactMap(\.finding) + copiesWithoutWriting(of: state.handoversWithStorage, on: others)
     }
 
     private func copiesWithoutWriting(
         of handovers: [Int],
         on receivers: [String],
-        further: (DiskChecks) -> [Obstacle] = { _ in [] }
-    ) -> [Obstacle] {
+        further: (DiskChecks) -> [DriverFinding] = { _ in [] }
+    ) -> [DriverFinding] {
         let present = (state.oldNodes + state.newNodes).map(\.name).filter { snapshot.survey.failures[$0] == nil }
         let nodes = Set(present + receivers).sorted()
         let reports = ask(state.diskQuery(for: handovers), on: nodes)
-        let silence = reports.filter { receivers.contains($0.node) }.obstacles { _ in [] }
+        let silence = reports.filter { receivers.contains($0.node) }.findings { _ in [] }
         return silence
-            + handovers.flatMap { index -> [Obstacle] in
+            + handovers.flatMap { index -> [DriverFinding] in
                 let disks = DiskChecks(state: state, index: index, reports: reports.byNode)
                 let givers = state.nodes(of: owner(of: index) ?? .old).map(\.name).filter(present.contains)
                 let comparison = DiskComparison(disks: disks, givers: givers, receivers: receivers)
@@ -315,13 +317,15 @@ struct DeviceChecks {
     }
 
     /// No other check knows a resource of DRBD that no `<drbd>` names.
-    private func lagOfUnmanagedReplicas(_ disks: DiskChecks, on receivers: [String], isReturning: Bool) -> [Obstacle] {
+    private func lagOfUnmanagedReplicas(_ disks: DiskChecks, on receivers: [String], isReturning: Bool)
+        -> [DriverFinding]
+    {
         let (replicas, unknown) = disks.unmanagedReplicas(for: receivers)
         let checks = StorageChecks(snapshot: snapshot, site: site)
         let nodes = state.plan.nodes.filter { receivers.contains($0.name) }
         let lag = isReturning ? checks.staleCopies(of: replicas, on: nodes) : checks.lag(of: replicas, on: nodes)
         let unasked = unknown.map {
-            Obstacle(.resource, "drbdadm knows no resource with \($0), so its copies may differ: configure it")
+            DriverFinding(.resource, "drbdadm knows no resource with \($0), so its copies may differ: configure it")
         }
         return (lag + unasked).map { $0.lasting(HandoverChecks.lag).found(by: .replication) }
     }
@@ -336,8 +340,8 @@ struct DeviceChecks {
 
     // MARK: Helpers
 
-    private static func blindSpot(_ cause: String, at mount: String) -> Obstacle {
-        Obstacle(.resource, cause).lasting(HandoverChecks.lag).offering(
+    private static func blindSpot(_ cause: String, at mount: String) -> DriverFinding {
+        DriverFinding(.resource, cause).lasting(HandoverChecks.lag).offering(
             .devicesKnown,
             of: mount,
             ": check yourself that only one node has it mounted, and pass"

@@ -223,7 +223,7 @@ struct FileMove {
             let general = Waiver(.recorded, of: holder.host.node)
             let waiver = method.options.accepted.covers(general) ? general : Waiver(.recorded, of: "copy-of-\(name)")
             let lead = ": fix that, or copy them yourself and pass"
-            try requireWaiver(of: Obstacle(.stepFailed, node: node, text.visible).offering(waiver, lead))
+            try requireWaiver(of: DriverFinding(.stepFailed, node: node, text.visible).offering(waiver, lead))
             return false
         }
         return true
@@ -249,7 +249,7 @@ struct FileMove {
         let text = "\(isFenced ? "is fenced, and has" : "had") the latest local files of \(name), and \(copy)"
         let lead = ": to start the service without the later changes, pass"
         try requireWaiver(
-            of: Obstacle(.nodeLost, node: node, text).offering(.recorded, of: "last-copy-of-\(name)", lead)
+            of: DriverFinding(.nodeLost, node: node, text).offering(.recorded, of: "last-copy-of-\(name)", lead)
         )
     }
 
@@ -278,8 +278,8 @@ struct FileMove {
             if !update.written.isEmpty { driver.testStarts.forget(node) }
             return !update.written.isEmpty
         } catch {
-            let obstacle = Obstacle(.stepFailed, node: node, "its local files cannot be updated (\(error.cause))")
-            try requireWaiver(of: obstacle.offering(.prepared, of: node, ": fix that, or pass"))
+            let finding = DriverFinding(.stepFailed, node: node, "its local files cannot be updated (\(error.cause))")
+            try requireWaiver(of: finding.offering(.prepared, of: node, ": fix that, or pass"))
             return false
         }
     }
@@ -304,8 +304,8 @@ struct FileMove {
                 try records.localFiles(of: service.name).map { (service, $0) }
             }
         } catch {
-            let obstacle = Obstacle(.stepFailed, "the records cannot be read (\(error.cause))".visible)
-            try requireWaiver(of: obstacle.offering(.recorded, of: "unreadable", ": fix that, or pass"))
+            let finding = DriverFinding(.stepFailed, "the records cannot be read (\(error.cause))".visible)
+            try requireWaiver(of: finding.offering(.recorded, of: "unreadable", ": fix that, or pass"))
             return []
         }
     }
@@ -338,9 +338,9 @@ struct FileMove {
         action.receiver.map { [FileHost($0, isNew: true)] } ?? hosts(of: service, on: action.side)
     }
 
-    private func requireWaiver(of obstacle: Obstacle) throws {
-        guard method.options.accepted.covers(obstacle) else { throw driver.failure(at: nil, step.node, [obstacle]) }
-        try driver.recordWaivers(of: [obstacle])
+    private func requireWaiver(of finding: DriverFinding) throws {
+        guard method.options.accepted.covers(finding) else { throw driver.failure(at: nil, step.node, [finding]) }
+        try driver.recordWaivers(of: [finding])
     }
 
     private func report(_ update: FileUpdate, from source: String, on node: String) {

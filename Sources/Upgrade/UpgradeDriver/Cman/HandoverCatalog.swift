@@ -147,7 +147,7 @@ extension Check {
     static let agreesWithRgmanager = stoppedByRgmanager.variant { try $0.handover.disagreements() }
 
     static let portsAfterReturn = ports.variant {
-        try $0.snapshot.survey.ports.filter($0.handover.has).compactMap(\.obstacle)
+        try $0.snapshot.survey.ports.filter($0.handover.has).compactMap(\.finding)
     }
 
     // MARK: Storage

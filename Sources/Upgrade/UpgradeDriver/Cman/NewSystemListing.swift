@@ -23,7 +23,7 @@ extension CmanMethod {
     private var pendingHandovers: [Int] { cman.handovers.indices.filter { !state.journal.released.contains($0) } }
 
     /// Also for the first hold and the dry run.
-    func lacksOfUpgradedNodes() -> [Obstacle] {
+    func lacksOfUpgradedNodes() -> [DriverFinding] {
         let fitness = Check.validation.variant(parts: Check.fitToTakeOver.parts) { try $0.handover.invalidOnNewNodes() }
         let checks = state.prepared + [fitness, .testStart]
         let gates = pendingHandovers.map { GateDefinition(.handover, checks, subject: .stage($0)) }
@@ -34,7 +34,7 @@ extension CmanMethod {
         )
     }
 
-    private func lacks(ofJoining node: UpgradePlan.Node) -> [Obstacle] {
+    private func lacks(ofJoining node: UpgradePlan.Node) -> [DriverFinding] {
         let snapshot = driver.surveyCluster()
         guard snapshot.survey[node.name] != nil else { return [] }
         var checks = state.checksOfNewHost
@@ -59,13 +59,13 @@ extension CmanMethod {
             && site.make(.cman(.installAgents(cman.agents)), on: [node.name]).isEmpty
     }
 
-    private func allFindings(at gates: [GateDefinition], on snapshot: ClusterSnapshot) -> [Obstacle] {
+    private func allFindings(at gates: [GateDefinition], on snapshot: ClusterSnapshot) -> [DriverFinding] {
         gates.flatMap { gate in
             let evaluation = GateEvaluation(gate, on: snapshot, site: site, options: options)
             evaluation.fencingProofs = driver.fencingProofs
             evaluation.testStarts = driver.testStarts
             defer { driver.fencingProofs = evaluation.fencingProofs }
-            return gate.checks.flatMap { evaluation.obstacles(to: [$0]) }
+            return gate.checks.flatMap { evaluation.findings(of: [$0]) }
         }.distinct
     }
 }

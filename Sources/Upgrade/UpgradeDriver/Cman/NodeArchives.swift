@@ -70,7 +70,7 @@ extension Check {
         remedy: "Let the node read all of its files, or make room in the plan's directory",
         risk: "Files that exist nowhere else are erased with the node's system.",
         phase: .probe
-    ) { try Archiving($0).obstacles() }
+    ) { try Archiving($0).findings() }
 }
 
 extension CmanState {
@@ -116,7 +116,7 @@ private struct Archiving {
     /// Whether no service can have run on the new system. A failed installation must not hold up its rollback.
     private var isUnused: Bool { !isOld && !state.journal.stagedNodes.contains(node) }
 
-    func obstacles() -> [Obstacle] {
+    func findings() -> [DriverFinding] {
         do {
             guard let archives = try site.nodeArchives() else { return [] }
             let earlier = try archives.all(of: node).filter { $0.subject == subject }
@@ -129,18 +129,18 @@ private struct Archiving {
             case .success(let system) where system.hasCmanTool == isOld || !mayBeErased && !isUnused:
                 return try take(into: archives, after: earlier.last { !$0.summary.isSupplement })
             case .failure(let silence) where !isUnused && (earlier.isEmpty || !mayBeErased):
-                return [obstacle(for: silence)]
+                return [finding(for: silence)]
             default:
                 if earlier.isEmpty { report("no \(subject.system.rawValue) system answers, so none is archived") }
                 return []
             }
         } catch {
-            let cause = (error as? Obstacle)?.text ?? "\(error)"
+            let cause = (error as? DriverFinding)?.text ?? "\(error)"
             return [failure("its files cannot be archived (\(cause)): fix that").final]
         }
     }
 
-    private func take(into archives: any NodeArchives, after full: NodeArchive?) throws -> [Obstacle] {
+    private func take(into archives: any NodeArchives, after full: NodeArchive?) throws -> [DriverFinding] {
         let base = full.flatMap { gaps($0.summary.unreadable).allSatisfy { accepted.covers($0) } ? $0 : nil }
         report("archiving the files of its \(subject.system.rawValue) system that no package could restore")
         var reportedAt = site.now
@@ -154,24 +154,24 @@ private struct Archiving {
         return (parts.map(\.summary.unreadable) + [archive.summary.unsettled]).flatMap(gaps)
     }
 
-    private func gaps(_ reasons: [String: String]) -> [Obstacle] {
+    private func gaps(_ reasons: [String: String]) -> [DriverFinding] {
         reasons.sorted { $0.key < $1.key }.map { path, reason in
-            Obstacle(.storage, node: node, "its archive is incomplete, because \(path) \(reason)".visible).final
+            DriverFinding(.storage, node: node, "its archive is incomplete, because \(path) \(reason)".visible).final
                 .offering(.archived, of: "\(path.visible)@\(node)", "; to give those files up, pass")
         }
     }
 
-    private func obstacle(for silence: Obstacle) -> Obstacle {
+    private func finding(for silence: DriverFinding) -> DriverFinding {
         var text = "its files cannot be archived (\(silence.text))"
         guard isOld, !mayBeErased else { return failure("\(text): bring it back").final }
         let confirmation = Shell.line(["ringbridge", "upgrade", "apply", "--confirm-fenced", node])
         text += ". If it is dead, switch it off and run `\(confirmation)`. \(state.loss(withFenced: node))"
-        return Obstacle(.unreachable, node: node, text)
+        return DriverFinding(.unreachable, node: node, text)
     }
 
-    private func failure(_ text: String) -> Obstacle {
+    private func failure(_ text: String) -> DriverFinding {
         let backup = isOld ? "; if you have a backup of every node, pass --backup-exists" : ""
-        return Obstacle(.stepFailed, node: node, text.visible + backup)
+        return DriverFinding(.stepFailed, node: node, text.visible + backup)
             .offering(.archived, of: node, "; to give its files up, pass")
     }
 

@@ -39,43 +39,46 @@ extension CmanState {
 
 extension CmanSnapshot {
     /// With `master_wins`, only one node has the disk's votes.
-    func missingDiskVotes() -> [Obstacle] {
+    func missingDiskVotes() -> [DriverFinding] {
         let votes = state.oldNodes.compactMap { survey.cman[$0.name]?.membership?.votes }
         guard !votes.contains(where: { $0 > state.votesOfOldSide }) else { return [] }
-        return [Obstacle(Problem(.noMargin, "cman does not count the votes of the quorum disk: read qdiskd's log"))]
+        return [
+            DriverFinding(Problem(.noMargin, "cman does not count the votes of the quorum disk: read qdiskd's log"))
+        ]
     }
 
-    func missingDeviceSetup(site: any UpgradeSite) -> [Obstacle] {
-        let missing = cluster.obstacles(on: state.newNodes) { _, report in
+    func missingDeviceSetup(site: any UpgradeSite) -> [DriverFinding] {
+        let missing = cluster.findings(on: state.newNodes) { _, report in
             report[.quorumDevice].isInstalled
-                ? [] : [Obstacle(.wrongSystem, "has no corosync-qdevice: install it").final.found(by: .prerequisites)]
+                ? []
+                : [DriverFinding(.wrongSystem, "has no corosync-qdevice: install it").final.found(by: .prerequisites)]
         }
         guard missing.isEmpty else { return missing }
-        return site.ask(.readHostSetup, on: state.newNodes.map(\.name), for: \.asHostSetup).obstacles { setup in
+        return site.ask(.readHostSetup, on: state.newNodes.map(\.name), for: \.asHostSetup).findings { setup in
             let text =
                 "has no readable certificates for the quorum device in \(HostSetup.certificateDirectory): "
                 + "create them with corosync-qdevice-net-certutil"
-            return [.readable, .oldFormat].contains(setup.certificates) ? [] : [Obstacle(.wrongSystem, text).final]
+            return [.readable, .oldFormat].contains(setup.certificates) ? [] : [DriverFinding(.wrongSystem, text).final]
         }
     }
 
-    func silentQuorumServer(site: any UpgradeSite) -> [Obstacle] {
+    func silentQuorumServer(site: any UpgradeSite) -> [DriverFinding] {
         guard let server = state.cman.quorumServer else { return [] }
         let nodes = state.newNodes.map(\.name)
-        return site.ask(.probePorts([PortTarget(server)]), on: nodes, for: \.asRounds).obstacles { rounds in
+        return site.ask(.probePorts([PortTarget(server)]), on: nodes, for: \.asRounds).findings { rounds in
             guard PortView(of: server, in: rounds).answer?.connects != true else { return [] }
             let text =
                 "cannot reach corosync-qnetd on TCP port \(server.port) of \(server.address): "
                 + "start it, and check the firewalls"
-            return [Obstacle(Problem(.quorumDevice, text)).lasting(HandoverChecks.lag)]
+            return [DriverFinding(Problem(.quorumDevice, text)).lasting(HandoverChecks.lag)]
         }
     }
 
-    func missingDeviceVotes() -> [Obstacle] {
-        cluster.obstacles(on: state.newNodes) { _, report in
+    func missingDeviceVotes() -> [DriverFinding] {
+        cluster.findings(on: state.newNodes) { _, report in
             guard report.observed.corosync.value?.quorum?.total ?? 0 <= state.plan.nodes.count else { return [] }
             let text = "lacks the quorum device's votes, so no node may fail: see `corosync-qdevice-tool -s` there"
-            return [Obstacle(Problem(.quorumDevice, text))]
+            return [DriverFinding(Problem(.quorumDevice, text))]
         }
     }
 }

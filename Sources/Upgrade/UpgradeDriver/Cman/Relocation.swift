@@ -118,8 +118,8 @@ extension CmanMethod {
         let isCentral = move.event == .join && service.failback?.followsEveryEvent == true
         let sender = isCentral || isFenced(node) ? move.giver : node
         let started = Check.startedByRgmanager.variant {
-            let obstacle = Obstacle(.outage, "rgmanager has not started \(service.name): read its log")
-            return try $0.sides.oldOwner(of: service.name) == nil ? [obstacle] : []
+            let finding = DriverFinding(.outage, "rgmanager has not started \(service.name): read its log")
+            return try $0.sides.oldOwner(of: service.name) == nil ? [finding] : []
         }
         let actions: [Action] = [
             .send(.shell(.enable(service: cman.toolName(of: service))), to: .nodes([sender])),
@@ -129,8 +129,8 @@ extension CmanMethod {
             guard let refusal = error.asOutcome, refusal.gate == nil, sender != move.giver, !isFenced(move.giver) else {
                 throw error
             }
-            for obstacle in refusal.seen {
-                site.report(DriverEvent(event: .notice, time: site.now, text: obstacle.sentence))
+            for finding in refusal.seen {
+                site.report(DriverEvent(event: .notice, time: site.now, text: finding.sentence))
             }
             try start(carried, on: move.giver)
         }
@@ -156,8 +156,8 @@ extension CmanMethod {
 
     private func step(of event: Relocation.Event, on node: UpgradePlan.Node) -> Step {
         let joined = Check.startedByRgmanager.variant {
-            let obstacle = Obstacle(.cman, node: node.name, "rgmanager has not joined the others: read its log")
-            return try $0.sides.survey.cman[node.name]?.services == nil ? [obstacle] : []
+            let finding = DriverFinding(.cman, node: node.name, "rgmanager has not joined the others: read its log")
+            return try $0.sides.survey.cman[node.name]?.services == nil ? [finding] : []
         }
         let actions: [Action] =
             switch event {

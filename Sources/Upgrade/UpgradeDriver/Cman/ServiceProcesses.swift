@@ -68,16 +68,16 @@ struct ServiceProcesses {
     }
 
     /// The processes of `service` on `nodes`, where its manager does not run it. Each program has its own waiver.
-    func remains(of service: CmanPlan.Service, on nodes: [String]) -> [Obstacle] {
+    func remains(of service: CmanPlan.Service, on nodes: [String]) -> [DriverFinding] {
         guard let clues = clues(of: service) else { return [] }
         let owners = snapshot.owners
         let sharing = snapshot.state.cman.services.filter { $0.name != service.name && service.sharesProgram(with: $0) }
         let unshared = nodes.filter { node in !sharing.contains { owners[$0.name] == node } }
         guard !unshared.isEmpty else { return [] }
         let answers = site.ask(.readProcesses(ProcessQuery(clues)), on: unshared, for: \.asProcesses)
-        return answers.flatMap { answer -> [Obstacle] in
+        return answers.flatMap { answer -> [DriverFinding] in
             switch answer.result {
-            case .failure(let obstacle): [Self.doubt(obstacle)]
+            case .failure(let finding): [Self.doubt(finding)]
             case .success(let list):
                 Dictionary(grouping: list.processes, by: \.name).sorted { $0.key < $1.key }.map { name, processes in
                     Self.remainder(of: service, name, ids: processes.map(\.id), on: answer.node)
@@ -87,7 +87,7 @@ struct ServiceProcesses {
     }
 
     /// The same on each upgraded node on which Pacemaker has nothing of the service.
-    func remainsBesidePacemaker(of services: [CmanPlan.Service]) -> [Obstacle] {
+    func remainsBesidePacemaker(of services: [CmanPlan.Service]) -> [DriverFinding] {
         let instances = snapshot.cluster.instances ?? []
         return services.flatMap { service in
             let used = instances.filter { service.resources.contains($0.resource) }.map(\.node)
@@ -96,14 +96,15 @@ struct ServiceProcesses {
     }
 
     /// A node that answers, but cannot list its processes, must not keep a service down for good.
-    static func doubt(_ obstacle: Obstacle) -> Obstacle {
-        guard obstacle.isOf(problem: .unknown) || obstacle.isOf(.stepFailed) else { return obstacle }
-        let waiver = Waiver(.stopKnown, saying: "processes not checked", on: obstacle.node)
-        return obstacle.offering(waiver, "; to rely on the scripts alone, pass")
+    static func doubt(_ finding: DriverFinding) -> DriverFinding {
+        guard finding.isOf(problem: .unknown) || finding.isOf(.stepFailed) else { return finding }
+        let waiver = Waiver(.stopKnown, saying: "processes not checked", on: finding.node)
+        return finding.offering(waiver, "; to rely on the scripts alone, pass")
     }
 
     /// It lasts as long as the gate waits, because a daemon may need minutes to end.
-    private static func remainder(of service: CmanPlan.Service, _ name: String, ids: [Int], on node: String) -> Obstacle
+    private static func remainder(of service: CmanPlan.Service, _ name: String, ids: [Int], on node: String)
+        -> DriverFinding
     {
         let shown = ids.prefix(mostIDs).map(String.init).joined(separator: " ")
         let rest = ids.count > mostIDs ? " and \(ids.count - mostIDs) more" : ""
@@ -112,7 +113,7 @@ struct ServiceProcesses {
             + "node would run it twice: run `kill \(shown)` there, then `kill -KILL` or reboot the node if it stays, "
             + "and correct the script's `stop`"
         let waiver = Waiver(.stopKnown, saying: "\(service.name) leaves \(name)")
-        return Obstacle(.resource, node: node, text).offering(waiver, "; if it is meant to stay, pass")
+        return DriverFinding(.resource, node: node, text).offering(waiver, "; if it is meant to stay, pass")
     }
 
     private func newNodes(for service: CmanPlan.Service) -> [String] {
@@ -165,9 +166,9 @@ extension CmanMethod {
                     site.report(DriverEvent(event: .notice, time: site.now, node: answer.node, text: text))
                 case .success(let list): notes.append(ProcessNote(service: service.name, node: answer.node, list: list))
                 case .failure(let failure):
-                    let obstacle = ServiceProcesses.doubt(failure)
-                    if !options.accepted.covers(obstacle) { try driver.require { () throws -> Void in throw obstacle } }
-                    try driver.recordWaivers(of: [obstacle])
+                    let finding = ServiceProcesses.doubt(failure)
+                    if !options.accepted.covers(finding) { try driver.require { () throws -> Void in throw finding } }
+                    try driver.recordWaivers(of: [finding])
                 }
             }
         }

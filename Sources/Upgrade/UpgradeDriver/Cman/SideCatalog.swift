@@ -129,7 +129,7 @@ extension Check {
     // MARK: A node that changes sides, or is lost
 
     static let shellAnswers = nodeAnswers.variant {
-        try $0.sides.state.journal.fencedNodes.contains($0.node.name) ? [] : $0.sides.obstacles(on: [$0.node])
+        try $0.sides.state.journal.fencedNodes.contains($0.node.name) ? [] : $0.sides.findings(on: [$0.node])
     }
 
     static let consentToLastCman = consent.variant { try $0.missingConsent() }

@@ -4,30 +4,30 @@ import UpgradeModel
 
 /// The checks of the two sides, and of the bridge between them.
 extension CmanSnapshot {
-    private static let noCman = Obstacle(.cman, "cman does not run: start it")
+    private static let noCman = DriverFinding(.cman, "cman does not run: start it")
     /// For how many seconds a change of the quorum may take to reach every member.
     static let quorumLag = 90.0
 
-    static func noList(in report: CmanReport) -> Obstacle {
+    static func noList(in report: CmanReport) -> DriverFinding {
         let cause = report.clustatFailure.map { " (\($0))" } ?? ""
         let remedy = "check that rgmanager runs, and the node's load"
-        return Obstacle(Problem(.unknown, "`clustat -x` has given no list of services\(cause): \(remedy)"))
+        return DriverFinding(Problem(.unknown, "`clustat -x` has given no list of services\(cause): \(remedy)"))
     }
 
     /// Why `nodes` are not one quorate cman cluster.
-    func membership(of nodes: [UpgradePlan.Node]) -> [Obstacle] {
-        obstacles(on: nodes) { report in
+    func membership(of nodes: [UpgradePlan.Node]) -> [DriverFinding] {
+        findings(on: nodes) { report in
             guard let membership = report.membership else { return [Self.noCman] }
-            guard membership.isSettled else { return [Obstacle(.cman, "cman is in a transition: wait for it")] }
+            guard membership.isSettled else { return [DriverFinding(.cman, "cman is in a transition: wait for it")] }
             if let name = state.journal.fencedNodes.sorted().first(where: { membership.members[$0] != nil }) {
                 let text =
                     "\(name) was confirmed as fenced, but is a member again, and may run services: "
                     + "leave it on, and run `apply` without --fence or --confirm-fenced, which takes it in"
-                return [Obstacle(.cman, text)]
+                return [DriverFinding(.cman, text)]
             }
             let missing = nodes.map(\.name).filter { membership.members[$0] == nil }
             guard missing.isEmpty else {
-                return [Obstacle(Problem(.nodeMissing, "not a member of cman: \(Phrase.commaList(missing))"))]
+                return [DriverFinding(Problem(.nodeMissing, "not a member of cman: \(Phrase.commaList(missing))"))]
             }
             guard !membership.isQuorate else { return [] }
             let remedy =
@@ -35,33 +35,40 @@ extension CmanSnapshot {
                 ? "start the nodes that are down, and the bridge if it should run"
                 : "if no other node runs cman, run `cman_tool expected -e \(membership.votes)` there"
             let text = "cman has \(membership.votes) of the \(membership.quorum) votes that it needs: \(remedy)"
-            return [Obstacle(Problem(.noQuorum, text))]
+            return [DriverFinding(Problem(.noQuorum, text))]
         }
     }
 
     /// Also whether each rgmanager knows the services, and whether anything uses locks that the new side cannot see.
-    func cmanHealth(of nodes: [UpgradePlan.Node]) -> [Obstacle] {
+    func cmanHealth(of nodes: [UpgradePlan.Node]) -> [DriverFinding] {
         let faults = membership(of: nodes)
         guard faults.isEmpty else { return faults }
         let services = state.oldServices.map(\.name)
         let managers = nodes.filter { state.cman[$0].scripts.contains(.rgmanager) }
         let planned = state.cman.lockUsers
-        let locks = obstacles(on: nodes) { report in
+        let locks = findings(on: nodes) { report in
             report.lockUsers.filter { !planned.contains($0) || !state.mayOldSideLock }.map { user in
                 planned.contains(user)
-                    ? Obstacle(.twoOwners, "\(user) is active, although Pacemaker has the storage: stop it at once")
-                        .final
-                    : Obstacle(.cman, "\(user) is not in the plan, and the sides share no locks: stop it on all nodes")
+                    ? DriverFinding(
+                        .twoOwners,
+                        "\(user) is active, although Pacemaker has the storage: stop it at once"
+                    )
+                    .final
+                    : DriverFinding(
+                        .cman,
+                        "\(user) is not in the plan, and the sides share no locks: stop it on all nodes"
+                    )
             }
         }
         return locks
-            + obstacles(on: managers) { report in
+            + findings(on: managers) { report in
                 guard report.services != nil || services.isEmpty else { return [Self.noList(in: report)] }
                 return services.compactMap { name in
                     switch report.services?[name]?.state {
-                    case nil: Obstacle(.cman, "`clustat` does not list \(name): read rgmanager's log")
-                    case .changing: Obstacle(.cman, "rgmanager is starting or stopping \(name): wait for it")
-                    case .frozen: Obstacle(.cman, "\(name) is frozen: run `\(Shell.line(["clusvcadm", "-U", name]))`")
+                    case nil: DriverFinding(.cman, "`clustat` does not list \(name): read rgmanager's log")
+                    case .changing: DriverFinding(.cman, "rgmanager is starting or stopping \(name): wait for it")
+                    case .frozen:
+                        DriverFinding(.cman, "\(name) is frozen: run `\(Shell.line(["clusvcadm", "-U", name]))`")
                     case .started, .stopped, .disabled, .failed: nil
                     }
                 }
@@ -69,25 +76,25 @@ extension CmanSnapshot {
     }
 
     /// Why cman might need more than a majority of `votes`.
-    func excessQuorum(over votes: Int) -> [Obstacle] {
-        obstacles(on: state.oldNodes) { report in
+    func excessQuorum(over votes: Int) -> [DriverFinding] {
+        findings(on: state.oldNodes) { report in
             guard let cman = report.membership else { return [Self.noCman] }
             guard cman.expectedVotes > votes || cman.quorum > votes / 2 + 1 else { return [] }
             // RHEL 5 counts a node that has left until its token timeout.
             let text =
                 "cman has a quorum of \(cman.quorum), with expected votes of \(cman.expectedVotes): "
                 + "if that lasts, run `cman_tool expected -e \(votes)` there"
-            return [Obstacle(Problem(.noMargin, text)).lasting(Self.quorumLag)]
+            return [DriverFinding(Problem(.noMargin, text)).lasting(Self.quorumLag)]
         }
     }
 
     /// Why `nodes` are not one healthy Pacemaker cluster. It ignores the states of all others, unless they are unclean.
-    func pacemakerHealth(of nodes: [UpgradePlan.Node]) -> [Obstacle] {
+    func pacemakerHealth(of nodes: [UpgradePlan.Node]) -> [DriverFinding] {
         let names = Set(nodes.map(\.name))
-        return cluster.obstacles(on: nodes) { node, report in
+        return cluster.findings(on: nodes) { node, report in
             var observation = report.observed
             guard var pacemaker = observation.pacemaker.value else {
-                let stopped = Obstacle(Problem(.pacemakerStopped, "Pacemaker does not run: start it"))
+                let stopped = DriverFinding(Problem(.pacemakerStopped, "Pacemaker does not run: start it"))
                 return [observation.pacemaker.reason.map { .unknown("Pacemaker", because: $0) } ?? stopped]
             }
             pacemaker.nodes.removeAll { !names.contains($0.name) && $0.state != .unclean }
@@ -100,33 +107,38 @@ extension CmanSnapshot {
             if problems.isEmpty, let missing = names.subtracting(joined).min() {
                 problems.append(Problem(.pacemakerNode, "\(missing) has not joined Pacemaker: read its log"))
             }
-            return cluster.activity(on: node) + problems.map { Obstacle($0) }
+            return cluster.activity(on: node) + problems.map { DriverFinding($0) }
         }
     }
 
     /// Services that the side without them could start.
-    func doubleOwners() -> [Obstacle] {
+    func doubleOwners() -> [DriverFinding] {
         // Also from nodes without a DC. `pacemakerHealth` objects to those whose Pacemaker does not answer.
         let enabled = Set(state.plan.nodes.compactMap { survey[$0.name]?.enabledResources }.joined())
         let held = state.resources(of: Set(state.cman.handovers.indices).subtracting(state.journal.released))
         let early = held.filter { !enabled.isDisjoint(with: $0.resources) }.map {
-            Obstacle(.twoOwners, "\($0.group) is enabled in Pacemaker before its handover: set target-role=Stopped")
+            DriverFinding(
+                .twoOwners,
+                "\($0.group) is enabled in Pacemaker before its handover: set target-role=Stopped"
+            )
         }
         let moved = state.services(of: state.journal.released.intersection(state.journal.removed)).map(\.name)
         return early
             + state.oldNodes.flatMap { node in
                 moved.filter { survey.cman[node.name]?.file?.services.contains($0) == true }.map {
-                    Obstacle(.twoOwners, node: node.name, "cluster.conf has \($0) after its handover: remove it")
+                    DriverFinding(.twoOwners, node: node.name, "cluster.conf has \($0) after its handover: remove it")
                 }
             }
     }
 
-    func bridgeHealth(between old: [UpgradePlan.Node], and new: [UpgradePlan.Node]) -> [Obstacle] {
+    func bridgeHealth(between old: [UpgradePlan.Node], and new: [UpgradePlan.Node]) -> [DriverFinding] {
         guard state.plan.method == .bridge, !old.isEmpty, !new.isEmpty else { return [] }
         guard let (host, bridge) = activeBridges.first else { return [missingBridge] }
         guard activeBridges.count == 1 else {
             let hosts = Phrase.commaList(activeBridges.keys.sorted())
-            return [Obstacle(.bridge, "bridges are active on \(hosts): stop \(NodePaths.bridgeUnit) on all but one")]
+            return [
+                DriverFinding(.bridge, "bridges are active on \(hosts): stop \(NodePaths.bridgeUnit) on all but one")
+            ]
         }
         var problems = (old + new).filter { !bridge.bridged.contains($0.id) }.map { "\($0.name) has no proxy yet" }
         // A node that is away is among the bridge's own problems.
@@ -134,18 +146,18 @@ extension CmanSnapshot {
         if new.compactMap(state.bridgeHost).count > 1, !bridge.isStandbyReady, problems.isEmpty {
             problems.append("its standby is not ready")
         }
-        return problems.map { Obstacle(.bridge, node: host, "the bridge: \($0)") }
+        return problems.map { DriverFinding(.bridge, node: host, "the bridge: \($0)") }
     }
 
-    var missingBridge: Obstacle {
+    var missingBridge: DriverFinding {
         if let silence = survey.silentBridges.sorted(by: { $0.key < $1.key }).first?.value {
-            return Obstacle(.bridge, node: silence.node, "the bridge gives no status (\(silence.text))")
+            return DriverFinding(.bridge, node: silence.node, "the bridge gives no status (\(silence.text))")
         }
         if let (host, standby) = survey.bridges.first, let problem = standby.problems.first {
-            return Obstacle(.bridge, node: host, "no bridge is active, and the standby reports: \(problem)")
+            return DriverFinding(.bridge, node: host, "no bridge is active, and the standby reports: \(problem)")
         }
         let text = "no bridge is active: read `journalctl -u \(NodePaths.bridgeUnit)` there"
-        return Obstacle(.bridge, node: state.cman.bridgeHosts.first?.name, text)
+        return DriverFinding(.bridge, node: state.cman.bridgeHosts.first?.name, text)
     }
 
     /// The services that should run, and are not seen to on any node but those in `excluded`.
@@ -168,12 +180,14 @@ extension CmanSnapshot {
         }
     }
 
-    func outages(expendable: [String]) -> [Obstacle] {
+    func outages(expendable: [String]) -> [DriverFinding] {
         missingServices(expendable: expendable).map { group, service in
             guard service.state == .down else {
-                return Obstacle(Problem(.unknown, "\(service.name) may be down: \(service.manager) has not answered"))
+                return DriverFinding(
+                    Problem(.unknown, "\(service.name) may be down: \(service.manager) has not answered")
+                )
             }
-            return Obstacle(
+            return DriverFinding(
                 .outage,
                 "\(service.name) does not run: start it, or pass --allow-stop \(Shell.word(group))"
             )

@@ -13,7 +13,7 @@ struct SystemChecks {
 
     /// Before Pacemaker starts on `node`. It probes every resource there, and stops what it finds: that takes the tag
     /// from a volume group that an old node has mounted, and restarts a service that runs on an upgraded one.
-    func harm(from node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func harm(from node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         let services = state.resources(of: state.cman.handovers.indices)
         guard !services.isEmpty, let source = try configuration(for: node) else { return [] }
         let request = GroupProbe(services.map { group(of: $0, with: nil) }, .boot, in: source)
@@ -23,23 +23,23 @@ struct SystemChecks {
                 (result.bootStarts ?? []) + Self.surprise(from: resource, result, mayFail: state.newNodes.isEmpty)
             }
         }
-        var obstacles = faults.map { Obstacle(.wrongSystem, node: node.name, $0).final.offering(.inactive) }
-        obstacles += services.filter { $0.nodes.contains(node.name) }.flatMap {
+        var findings = faults.map { DriverFinding(.wrongSystem, node: node.name, $0).final.offering(.inactive) }
+        findings += services.filter { $0.nodes.contains(node.name) }.flatMap {
             $0.uncheckedParts(in: results, on: node.name, of: .inactive) + $0.doubts(in: results, on: node.name)
         }
         for service in services where service.nodes.contains(node.name) {
             for resource in service.resources where results[resource]?.isInstalled == false {
                 let text = "the agent or script of \(resource) is missing, so it may be active unnoticed: install it"
-                obstacles.append(Obstacle(.wrongSystem, node: node.name, text).final.offering(.inactive))
+                findings.append(DriverFinding(.wrongSystem, node: node.name, text).final.offering(.inactive))
             }
         }
-        guard obstacles.allSatisfy(accepted.covers) else { return obstacles }
+        guard findings.allSatisfy(accepted.covers) else { return findings }
         // These can move or fail over to the node as soon as it has joined.
-        return try obstacles + unfitness(ofJoining: node, for: state.journal.released.sorted(), hooks: [])
+        return try findings + unfitness(ofJoining: node, for: state.journal.released.sorted(), hooks: [])
     }
 
     /// The CIB that `node` will get; nil if a resumed run finds that Pacemaker may have given the node its services.
-    func configuration(for node: UpgradePlan.Node) throws(Obstacle) -> GroupProbe.Source? {
+    func configuration(for node: UpgradePlan.Node) throws(DriverFinding) -> GroupProbe.Source? {
         let peer = state.newNodes.last
         let hasCIB = peer != nil || state.progress.visit?.hasDone(.loadCIB) == true
         guard !hasCIB || snapshot.survey[node.name]?[.pacemaker].isActive != true else { return nil }
@@ -48,35 +48,35 @@ struct SystemChecks {
     }
 
     /// With `convert-data` among the `hooks`, data that has yet to move need not fit.
-    func unfitness(ofJoining node: UpgradePlan.Node, for handovers: [Int], hooks: Set<Hook>) throws(Obstacle)
-        -> [Obstacle]
+    func unfitness(ofJoining node: UpgradePlan.Node, for handovers: [Int], hooks: Set<Hook>) throws(DriverFinding)
+        -> [DriverFinding]
     {
         guard !handovers.isEmpty, let source = try configuration(for: node) else { return [] }
-        var obstacles: [Obstacle] = []
+        var findings: [DriverFinding] = []
         for index in handovers {
             let willConvert = !state.journal.released.contains(index) && state.convertsData(in: index, hooks: hooks)
             for service in state.resources(of: [index]) where service.nodes.contains(node.name) {
                 let facts = try facts(of: service, on: snapshot.owners[service.name])
-                obstacles += unfitness(of: [node.name], for: service, with: facts, in: source).filter {
+                findings += unfitness(of: [node.name], for: service, with: facts, in: source).filter {
                     !willConvert || $0.check != .data
                 }
             }
         }
-        return obstacles
+        return findings
     }
 
     /// The last corosync.conf has the names of all nodes.
-    func wrongRingAddresses(on node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func wrongRingAddresses(on node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         guard let file = state.cman.rings.last?.first else { return [] }
         let kept = state.plan.method == .cutover ? state.plan.nodes : []
         let former = Dictionary(grouping: kept, by: \.name).compactMapValues { $0[0].addresses.first }
         return try site.ask(.checkRingNames(file, former: former), on: node.name, for: \.asFaults).map {
-            Obstacle(.wrongSystem, node: node.name, $0).lasting(HandoverChecks.lag).offering(.ringAddress)
+            DriverFinding(.wrongSystem, node: node.name, $0).lasting(HandoverChecks.lag).offering(.ringAddress)
         }
     }
 
     /// Without an `owner`, they are those of `plan`.
-    func facts(of service: CmanPlan.Service, on owner: String?) throws(Obstacle) -> ServiceFacts? {
+    func facts(of service: CmanPlan.Service, on owner: String?) throws(DriverFinding) -> ServiceFacts? {
         guard let owner, let storage = service.storage, !storage.isEmpty else { return service.facts }
         return try site.ask(.readFacts(storage), on: owner, for: \.asFacts)
     }
@@ -87,10 +87,10 @@ struct SystemChecks {
         for service: CmanPlan.Service,
         with facts: ServiceFacts?,
         in source: GroupProbe.Source = .live
-    ) -> [Obstacle] {
+    ) -> [DriverFinding] {
         let query = NodeQuery.probeGroups(GroupProbe([group(of: service, with: facts)], .fitness, in: source))
         let faults = site.ask(query, on: nodes, for: \.asProbes).flatMap { answer in
-            [answer].obstacles { unfitness(of: answer.node, for: service, $0) }
+            [answer].findings { unfitness(of: answer.node, for: service, $0) }
         }
         let addresses =
             accepted.contains(.firewall) ? [] : state.plan.addresses.filter { $0.service == service.name }
@@ -103,10 +103,10 @@ struct SystemChecks {
     }
 
     private func unfitness(of node: String, for service: CmanPlan.Service, _ results: [String: ProbeResult])
-        -> [Obstacle]
+        -> [DriverFinding]
     {
-        func finding(_ text: String, of check: Check, lasting seconds: Double = 0) -> Obstacle {
-            Obstacle(.resource, node: node, text).lasting(seconds).offering(check)
+        func finding(_ text: String, of check: Check, lasting seconds: Double = 0) -> DriverFinding {
+            DriverFinding(.resource, node: node, text).lasting(seconds).offering(check)
         }
         let invalid = service.faults(in: results) { Self.invalidity(of: $0, in: service, $1) }
         var faults = invalid.map { finding($0, of: .validation, lasting: HandoverChecks.lag) }
@@ -126,7 +126,7 @@ struct SystemChecks {
 
     /// Nothing listens on `node` yet, so a reset shows that its firewall passes a port. That counts only if the present
     /// owner's firewall passes the port on its own address too, and not just on the service's.
-    private func blockedPorts(of service: ServiceAddress, on node: String) -> [Obstacle] {
+    private func blockedPorts(of service: ServiceAddress, on node: String) -> [DriverFinding] {
         let ports = service.ports.map(\.number)
         guard !ports.isEmpty, let owner = snapshot.owners[service.service] else { return [] }
         guard let own = address(of: node, beside: service.address),
@@ -136,13 +136,13 @@ struct SystemChecks {
                 "its firewall is not checked, because it or \(owner) has no address like \(service.address): "
                 + "test the ports of \(service.service)"
             return [
-                Obstacle(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag).offering(
+                DriverFinding(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag).offering(
                     .firewall,
                     ", and pass"
                 )
             ]
         }
-        func silent(_ ports: [UInt16], at address: String, from observer: String) throws(Obstacle) -> [UInt16] {
+        func silent(_ ports: [UInt16], at address: String, from observer: String) throws(DriverFinding) -> [UInt16] {
             let query = NodeQuery.probePorts(ports.map { PortTarget(Endpoint(address, port: $0)) })
             let rounds = try site.ask(query, on: observer, for: \.asRounds)
             return ports.filter { port in
@@ -151,17 +151,17 @@ struct SystemChecks {
         }
         let blocked: [UInt16]
         let usual: [UInt16]
-        do throws(Obstacle) {
+        do throws(DriverFinding) {
             blocked = try silent(ports, at: own, from: owner)
             usual = blocked.isEmpty ? [] : try silent(blocked, at: other, from: node)
         } catch {
             let text = "its firewall cannot be probed (\(error.sentence)): fix that"
-            return [Obstacle(Problem(.unknown, text), node: node).offering(.firewall, ", or pass")]
+            return [DriverFinding(Problem(.unknown, text), node: node).offering(.firewall, ", or pass")]
         }
         return blocked.filter { !usual.contains($0) }.map { port in
             let text =
                 "its firewall blocks TCP port \(port) of \(service.service), which that of \(owner) passes: open it"
-            return Obstacle(.port, node: node, text).lasting(HandoverChecks.lag).offering(
+            return DriverFinding(.port, node: node, text).lasting(HandoverChecks.lag).offering(
                 .firewall,
                 of: "\(port)@\(node)",
                 ", or pass"
@@ -241,35 +241,35 @@ extension ProbeResult.Mismatch.Kind {
 }
 
 extension ProbeResult {
-    func doubt(about resource: String, on node: String) -> Obstacle? {
+    func doubt(about resource: String, on node: String) -> DriverFinding? {
         guard let doubt else { return nil }
         let text =
             "\(resource) does not say whether it runs (\(doubt)): let its `status` exit with 3 once it has stopped"
-        return Obstacle(.resource, node: node, text).lasting(HandoverChecks.lag)
+        return DriverFinding(.resource, node: node, text).lasting(HandoverChecks.lag)
             .offering(Waiver(.stopKnown, saying: "\(resource) \(doubt)", on: node), "; to take that for stopped, pass")
     }
 }
 
 extension CmanPlan.Service {
     /// What was not measured has not been compared.
-    package func gaps(in facts: ServiceFacts?) -> [Obstacle] {
+    package func gaps(in facts: ServiceFacts?) -> [DriverFinding] {
         (facts?.gaps ?? []).map { gap($0).offering(.data, ", or pass") }
     }
 
-    fileprivate func gap(_ subject: String) -> Obstacle {
+    fileprivate func gap(_ subject: String) -> DriverFinding {
         let text = "not measured on the node that runs \(name): \(subject): fix that"
-        return Obstacle(Problem(.unknown, text)).lasting(HandoverChecks.lag)
+        return DriverFinding(Problem(.unknown, text)).lasting(HandoverChecks.lag)
     }
 
-    fileprivate func doubts(in results: [String: ProbeResult], on node: String) -> [Obstacle] {
+    fileprivate func doubts(in results: [String: ProbeResult], on node: String) -> [DriverFinding] {
         resources.compactMap { results[$0]?.doubt(about: $0, on: node) }
     }
 
     /// `check` is the guard of data that the failed tools leave without an answer.
-    func uncheckedParts(in results: [String: ProbeResult], on node: String, of check: Check) -> [Obstacle] {
+    func uncheckedParts(in results: [String: ProbeResult], on node: String, of check: Check) -> [DriverFinding] {
         let visible = resources.filter { !hiddenVolumes.contains($0) }
         return visible.flatMap { results[$0]?.uncheckedParts(of: $0) ?? [] }.map {
-            Obstacle(Problem(.unknown, $0), node: node).lasting(HandoverChecks.lag).offering(check, ", or pass")
+            DriverFinding(Problem(.unknown, $0), node: node).lasting(HandoverChecks.lag).offering(check, ", or pass")
         }
     }
 

@@ -39,13 +39,13 @@ package struct SystemLack {
         self.commands = commands.map(\.visible)
     }
 
-    fileprivate func obstacle(on node: String) -> Obstacle {
+    fileprivate func finding(on node: String) -> DriverFinding {
         let advice = commands.isEmpty ? remedy : "run `\(commands.joined(separator: "; "))`"
         let brief = commands.isEmpty ? ["\(text): \(remedy)"] : ["\(text). Run as root:"] + commands.map { "  \($0)" }
         let fact = "for \(service), \(text)"
         // Releases up to 0.5.0 had this advice in the waiver's checksum.
         let former = "\(fact): run prepare.sh again, or fix that by hand"
-        return Obstacle(.wrongSystem, node: node, "\(fact): \(advice)").final.about(service, brief: brief)
+        return DriverFinding(.wrongSystem, node: node, "\(fact): \(advice)").final.about(service, brief: brief)
             .offering(Waiver(.prepared, saying: former, fact: fact, on: node))
     }
 }
@@ -101,7 +101,7 @@ extension CmanState {
 
 extension GateEvaluation {
     /// A node's script also needs the records of the services' owners.
-    fileprivate func failedRecords() throws -> [Obstacle] {
+    fileprivate func failedRecords() throws -> [DriverFinding] {
         guard let records = try site.systemRecords() else { return [] }
         let sides = try sides
         var owners: [String: String] = [:]
@@ -114,32 +114,32 @@ extension GateEvaluation {
             failures = Dictionary(uniqueKeysWithValues: nodes.map { ($0, error.cause) })
         }
         return failures.sorted { $0.key < $1.key }.map { node, cause in
-            Obstacle(Problem(.unknown, "its record cannot be taken (\(cause)): fix that"), node: node)
+            DriverFinding(Problem(.unknown, "its record cannot be taken (\(cause)): fix that"), node: node)
                 .lasting(HandoverChecks.lag).offering(.recorded, of: node, ", or pass")
         }
     }
 
-    fileprivate func dataLeftBehind() throws -> [Obstacle] {
+    fileprivate func dataLeftBehind() throws -> [DriverFinding] {
         guard let node = gate.node?.name, let records = try site.systemRecords() else { return [] }
         let sides = try sides
         let names = sides.state.services(of: sides.state.journal.released).map(\.name)
         return names.filter { sides.owners[$0] == node && records.mayHaveData(of: $0) }.map { name in
             let text = "runs \(name), whose local files would stay behind: move it, and copy them"
             let waiver = CmanMethod.waiver(ofFailover: name)
-            return Obstacle(.resource, node: node, text).final.offering(waiver, ", or pass")
+            return DriverFinding(.resource, node: node, text).final.offering(waiver, ", or pass")
         }
     }
 
-    fileprivate func lacksOfNewSystems() throws -> [Obstacle] {
+    fileprivate func lacksOfNewSystems() throws -> [DriverFinding] {
         guard let records = try site.systemRecords() else { return [] }
         let (nodes, services) = try sides.state.receivers(node: gate.node, handover: try? stageIndex)
         return nodes.flatMap { node in
             do {
-                return try records.lacks(of: node, for: services).map { $0.obstacle(on: node) }
+                return try records.lacks(of: node, for: services).map { $0.finding(on: node) }
             } catch {
                 let text = "not checked: its accounts and local files (\(error.cause)): fix that"
-                let obstacle = Obstacle(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag)
-                return [obstacle.offering(.prepared, of: node, ", or pass")]
+                let finding = DriverFinding(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag)
+                return [finding.offering(.prepared, of: node, ", or pass")]
             }
         }
     }
@@ -158,5 +158,5 @@ extension CmanMethod {
 }
 
 extension Error {
-    var cause: String { (self as? Obstacle)?.text ?? "\(self)" }
+    var cause: String { (self as? DriverFinding)?.text ?? "\(self)" }
 }

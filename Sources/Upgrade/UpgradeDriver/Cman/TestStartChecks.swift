@@ -70,14 +70,14 @@ struct TestStartChecks {
     private var state: CmanState { snapshot.state }
 
     /// Each service of `handovers` is tested on those of `nodes` that may run it.
-    func failures(of handovers: some Sequence<Int>, on nodes: [String]) -> [Obstacle] {
+    func failures(of handovers: some Sequence<Int>, on nodes: [String]) -> [DriverFinding] {
         let owners = snapshot.owners
         return handovers.sorted().flatMap { index in
             (state.storage(of: index).clones.filter(hasApplication) + state.services(of: [index])).flatMap { service in
                 let hosts = nodes.filter(service.nodes.contains)
                 let pending = hosts.filter { waiver(of: service, on: $0) == nil && !hasRun(service, on: $0) }
-                var silence: [Obstacle] = []
-                do throws(Obstacle) {
+                var silence: [DriverFinding] = []
+                do throws(DriverFinding) {
                     if !pending.isEmpty { silence = try test(service, of: index, on: pending, owners: owners) }
                 } catch {
                     silence = pending.map { untested(service, on: $0, because: error) }
@@ -93,7 +93,7 @@ struct TestStartChecks {
 
     /// Returns the nodes that have not answered.
     private func test(_ service: CmanPlan.Service, of handover: Int, on nodes: [String], owners: [String: String])
-        throws(Obstacle) -> [Obstacle]
+        throws(DriverFinding) -> [DriverFinding]
     {
         // A test would only prolong the outage of a service that has lost its node.
         guard holder(of: service, in: handover, owners) != nil else {
@@ -112,7 +112,7 @@ struct TestStartChecks {
         }
         var request = TestStart(groups, in: source)
         request.ports = ports(of: service)
-        var silence: [Obstacle] = []
+        var silence: [DriverFinding] = []
         for answer in site.ask(.testStart(request), on: nodes, for: \.asTestStart) {
             switch answer.result {
             case .success(var result):
@@ -156,7 +156,7 @@ struct TestStartChecks {
         return chain
     }
 
-    private func group(of service: CmanPlan.Service, in handover: Int, sampledOn holder: String) throws(Obstacle)
+    private func group(of service: CmanPlan.Service, in handover: Int, sampledOn holder: String) throws(DriverFinding)
         -> TestStart.Group
     {
         var group = TestStart.Group(service.group)
@@ -195,9 +195,11 @@ struct TestStartChecks {
 
     // MARK: Findings
 
-    private func finding(about service: CmanPlan.Service, on node: String) -> Obstacle? {
+    private func finding(about service: CmanPlan.Service, on node: String) -> DriverFinding? {
         if let waiver = waiver(of: service, on: node) {
-            var skipped = Obstacle(.resource, node: node, "\(service.name) has had no test start").found(by: .testStart)
+            var skipped = DriverFinding(.resource, node: node, "\(service.name) has had no test start").found(
+                by: .testStart
+            )
             skipped.waiver = waiver
             return skipped
         }
@@ -210,21 +212,21 @@ struct TestStartChecks {
             let waiver = Waiver(.testStart, of: service.group)
             let (doubt, advice) = ("the isolation is the likely cause", "check the service yourself, and pass")
             let brief = quoted + ["Not tested, and \(doubt): \(result.summary).", "If so, \(advice) \(waiver.option)"]
-            return Obstacle(Problem(.unknown, "\(service.name) is not tested, and \(doubt): \(cause)"), node: node)
+            return DriverFinding(Problem(.unknown, "\(service.name) is not tested, and \(doubt): \(cause)"), node: node)
                 .final.about(service.name, brief: brief).offering(waiver, "; if so, \(advice)")
-        case .unknown: return untested(service, on: node, because: Obstacle(.stepFailed, cause)).final
+        case .unknown: return untested(service, on: node, because: DriverFinding(.stepFailed, cause)).final
         case .failed:
             let text = "\(service.name) has failed its test start, because \(cause): fix that"
-            return Obstacle(.resource, node: node, text).final
+            return DriverFinding(.resource, node: node, text).final
                 .about(service.name, brief: quoted + ["Its test start has failed, because \(result.summary)."])
                 .offering(.testStart, of: "\(service.group)@\(node)", ", or pass")
         }
     }
 
-    private func untested(_ service: CmanPlan.Service, on node: String, because error: Obstacle) -> Obstacle {
+    private func untested(_ service: CmanPlan.Service, on node: String, because error: DriverFinding) -> DriverFinding {
         guard !error.isOf(.unreachable) else { return error }
         let text = "\(service.name) is not tested: \(error.node == node ? error.text : error.sentence)"
-        return Obstacle(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag).about(service.name)
+        return DriverFinding(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag).about(service.name)
             .offering(.testStart, of: "\(service.group)@\(node)", "; fix that, or pass")
     }
 
@@ -245,14 +247,14 @@ extension GateEvaluation {
     }
 
     /// Before the services of a handover stop, or after their data has been converted.
-    func failedStartsOfHandover() throws -> [Obstacle] {
+    func failedStartsOfHandover() throws -> [DriverFinding] {
         var checks = try starts
         checks.followsConversion = gate.name == .trial
         return try checks.failures(of: [stageIndex], on: newSide.map(\.name))
     }
 
     /// On the node that is about to join.
-    func failedStarts(of handovers: [Int]) throws -> [Obstacle] {
+    func failedStarts(of handovers: [Int]) throws -> [DriverFinding] {
         guard !handovers.isEmpty, let source = try newSystem.configuration(for: node) else { return [] }
         var checks = try starts
         checks.source = source

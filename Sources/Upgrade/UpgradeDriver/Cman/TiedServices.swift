@@ -63,7 +63,8 @@ extension CmanState {
 }
 
 extension CmanSnapshot {
-    func unresumedServices(on node: UpgradePlan.Node, _ purpose: VisitPurpose, expendable: [String]) -> [Obstacle] {
+    func unresumedServices(on node: UpgradePlan.Node, _ purpose: VisitPurpose, expendable: [String]) -> [DriverFinding]
+    {
         let owners = owners
         let enabled = state.enabledServices
         return state.services(awaiting: node, purpose).filter {
@@ -71,7 +72,7 @@ extension CmanSnapshot {
                 && Set(expendable).isDisjoint(with: [$0.name, $0.group])
         }.map {
             let text = "has not started \($0.name): start it, or pass --allow-stop \(Shell.word($0.group))"
-            return Obstacle(.outage, node: node.name, text)
+            return DriverFinding(.outage, node: node.name, text)
         }
     }
 }

@@ -22,7 +22,7 @@ extension CmanState {
     }
 
     /// `records` is nil if no local file goes back, as after a failed start.
-    func objectionsToUsedData(in index: Int, records: (any SystemRecords)?) -> [Obstacle] {
+    func objectionsToUsedData(in index: Int, records: (any SystemRecords)?) -> [DriverFinding] {
         guard plan.answers.oldProgramsMayOpenData != true else { return [] }
         let shared = usersOfSharedData(in: index).map(\.name)
         let users = services(of: [index]).filter { service in
@@ -34,7 +34,7 @@ extension CmanState {
             "the new system's programs may have changed the data of \(Phrase.shortList(users.map(\.name))), and "
             + "the plan does not let the old ones open it: make sure that they can"
         let lead = ", and pass --old-programs-may-open-data yes for all services, or"
-        return [Obstacle(.resource, text).final.offering(.convertedData, of: "used-by-\(first.group)", lead)]
+        return [DriverFinding(.resource, text).final.offering(.convertedData, of: "used-by-\(first.group)", lead)]
     }
 
     /// If the plan has not measured the storage, any service may have some.

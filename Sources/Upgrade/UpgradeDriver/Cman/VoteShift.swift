@@ -65,19 +65,21 @@ extension CmanSnapshot {
     }
 
     /// The votes that a node counts or has in its file, and that `isWrong` rejects beside the `due` ones.
-    func wrongVotes(beside due: [Int]?, _ isWrong: (_ found: Int, _ due: Int) -> Bool) -> [Obstacle] {
+    func wrongVotes(beside due: [Int]?, _ isWrong: (_ found: Int, _ due: Int) -> Bool) -> [DriverFinding] {
         guard let due else { return [] }
         // The kernels expel a member whose votes change in a transition (membership.c:2615@cman-kernel).
-        var found = obstacles(on: state.oldNodes) {
-            $0.membership?.isSettled == false ? [Obstacle(.cman, "cman is in a transition: wait for it")] : []
+        var found = findings(on: state.oldNodes) {
+            $0.membership?.isSettled == false ? [DriverFinding(.cman, "cman is in a transition: wait for it")] : []
         }
-        found += cluster.obstacles(on: state.newNodes) { _, report in
+        found += cluster.findings(on: state.newNodes) { _, report in
             report.observed.corosync.reason.map { [.unknown("corosync", because: $0)] } ?? []
         }
         for observer in state.oldNodes + state.votersOfRing {
             let counted = count(of: observer)?.votes
             if counted != nil, counted?[observer.id] == nil {
-                found.append(Obstacle.unknown("its votes", because: "its list of members lacks them").on(observer.name))
+                found.append(
+                    DriverFinding.unknown("its votes", because: "its list of members lacks them").on(observer.name)
+                )
             }
             for (position, node) in state.plan.nodes.enumerated() {
                 let seen = node == observer ? ownVotes(at: position) : counted?[node.id].map { [$0] }
@@ -94,7 +96,7 @@ extension CmanSnapshot {
     }
 
     /// Neither stack lowers its quorum after it has counted too many votes, until they are set again.
-    func raisedQuorums() -> [Obstacle] {
+    func raisedQuorums() -> [DriverFinding] {
         (state.oldNodes + state.newNodes).filter(hasRaisedQuorum).map {
             Self.miscount("needs more votes for quorum than at `plan`").on($0.name)
         }
@@ -123,7 +125,7 @@ extension CmanSnapshot {
         return (votes, Int(clamping: ring.quorum?.needed ?? 0))
     }
 
-    private static func miscount(_ text: String) -> Obstacle {
-        Obstacle(Problem(.noMargin, "\(text): check the bridge, and repeat the command")).lasting(quorumLag)
+    private static func miscount(_ text: String) -> DriverFinding {
+        DriverFinding(Problem(.noMargin, "\(text): check the bridge, and repeat the command")).lasting(quorumLag)
     }
 }

@@ -201,7 +201,7 @@ package final class Driver {
         return snapshot
     }
 
-    func readCatalog(on snapshot: ClusterSnapshot) throws(Obstacle) -> ResourceCatalog {
+    func readCatalog(on snapshot: ClusterSnapshot) throws(DriverFinding) -> ResourceCatalog {
         try site.ask(.readCatalog, on: snapshot.cibNode(besides: nil), for: \.asCatalog)
     }
 
@@ -270,21 +270,21 @@ package final class Driver {
     /// Throws unless every node has confirmed the change.
     func send(_ change: NodeChange, to names: [String]) throws {
         latest = nil
-        let obstacles = site.make(change, on: names)
-        guard obstacles.isEmpty else { throw stepFailure(obstacles) }
+        let findings = site.make(change, on: names)
+        guard findings.isEmpty else { throw stepFailure(findings) }
     }
 
     /// An answer that a step cannot do without.
     func require<Answer>(_ question: () throws -> Answer) throws -> Answer {
-        do { return try question() } catch let obstacle as Obstacle {
+        do { return try question() } catch let finding as DriverFinding {
             let silent = latest?.survey.failures.sorted { $0.key < $1.key }.map(\.value) ?? []
-            throw stepFailure((silent + [obstacle]).distinct)
+            throw stepFailure((silent + [finding]).distinct)
         }
     }
 
-    private func stepFailure(_ obstacles: [Obstacle]) -> any Error {
+    private func stepFailure(_ findings: [DriverFinding]) -> any Error {
         let snapshot = latest.map { ClusterSnapshot(plan: plan, progress: progress, survey: $0.survey) }
-        let outcome = failure(at: nil, progress.visit.flatMap { plan[$0.node] }, obstacles, on: snapshot)
-        return obstacles.allSatisfy { $0.isOf(.unreachable) } ? LostConnection(outcome: outcome) : outcome
+        let outcome = failure(at: nil, progress.visit.flatMap { plan[$0.node] }, findings, on: snapshot)
+        return findings.allSatisfy { $0.isOf(.unreachable) } ? LostConnection(outcome: outcome) : outcome
     }
 }

@@ -5,8 +5,8 @@ struct GateTimer {
     /// The time between two actions of a transition, and for Pacemaker to report one that has timed out.
     private static let transitionGap = 15.0
 
-    private struct ObstacleKey: Hashable {
-        var kind: Obstacle.Kind
+    private struct FindingKey: Hashable {
+        var kind: DriverFinding.Kind
         var node: String?
         var check: Check?
         var starting: String?
@@ -19,7 +19,7 @@ struct GateTimer {
     var duration = 0.0
     private(set) var passingSince: Double?
     private var placement: Set<ResourceInstance>?
-    private var obstacleSince: [ObstacleKey: Double] = [:]
+    private var findingSince: [FindingKey: Double] = [:]
     /// Nil stands for an action that Pacemaker does not name, as without `record-pending`.
     private var actionSince: [PendingAction?: Double] = [:]
     private var extendedDeadline = 0.0
@@ -40,23 +40,23 @@ struct GateTimer {
         placement = current
     }
 
-    mutating func note(_ obstacles: [Obstacle], at now: Double) {
+    mutating func note(_ findings: [DriverFinding], at now: Double) {
         // An agent that writes a node attribute at each monitor starts a transition during every trial.
-        let isHarmless = placement != nil && obstacles.allSatisfy { $0.isOf(problem: .pacemakerBusy) }
-        if obstacles.isEmpty { passingSince = passingSince ?? now } else if !isHarmless { passingSince = nil }
-        awaitsOnlyStarts = obstacles.allSatisfy { $0.starting != nil }
-        let keys = obstacles.compactMap { obstacle in
-            obstacle.timeout.map {
-                ObstacleKey(
-                    kind: obstacle.kind,
-                    node: obstacle.node,
-                    check: obstacle.check,
-                    starting: obstacle.starting,
+        let isHarmless = placement != nil && findings.allSatisfy { $0.isOf(problem: .pacemakerBusy) }
+        if findings.isEmpty { passingSince = passingSince ?? now } else if !isHarmless { passingSince = nil }
+        awaitsOnlyStarts = findings.allSatisfy { $0.starting != nil }
+        let keys = findings.compactMap { finding in
+            finding.timeout.map {
+                FindingKey(
+                    kind: finding.kind,
+                    node: finding.node,
+                    check: finding.check,
+                    starting: finding.starting,
                     timeout: $0
                 )
             }
         }
-        obstacleSince = Dictionary(keys.map { ($0, obstacleSince[$0] ?? now) }, uniquingKeysWith: min)
+        findingSince = Dictionary(keys.map { ($0, findingSince[$0] ?? now) }, uniquingKeysWith: min)
     }
 
     /// Postpones the deadline while one of `actions` is within its own timeout. An action that recurs keeps its first
@@ -86,10 +86,10 @@ struct GateTimer {
     /// How much longer the checks must keep passing.
     func remaining(at now: Double) -> Double { duration - max(0, now - (passingSince ?? now)) }
 
-    /// When the gate fails if its obstacles stay. A start gets the limit that `plan` has printed, in any case.
+    /// When the gate fails if its findings stay. A start gets the limit that `plan` has printed, in any case.
     var expiry: Double {
-        let own = obstacleSince.map { $0.value + $0.key.timeout }.min() ?? .infinity
-        guard awaitsOnlyStarts, let longest = obstacleSince.keys.map(\.timeout).max() else { return min(own, deadline) }
+        let own = findingSince.map { $0.value + $0.key.timeout }.min() ?? .infinity
+        guard awaitsOnlyStarts, let longest = findingSince.keys.map(\.timeout).max() else { return min(own, deadline) }
         // A port that comes and goes must not keep the gate waiting for ever.
         return min(own, deadline + longest)
     }

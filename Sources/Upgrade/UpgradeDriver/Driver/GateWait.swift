@@ -53,37 +53,37 @@ struct GateWait {
                 return snapshot
             }
             let evaluation = GateEvaluation(gate, on: snapshot, site: site, options: driver.options)
-            var obstacles = surveyObstacles(evaluation)
+            var findings = surveyFindings(evaluation)
             if gate.duration == .trial { timer.notePlacement(snapshot.instances) }
             let isDue = timer.remaining(at: snapshot.survey.time) <= 0
-            if obstacles.isEmpty, needsProbes(at: snapshot.survey.time, isDue: isDue) {
+            if findings.isEmpty, needsProbes(at: snapshot.survey.time, isDue: isDue) {
                 evaluation.fencingProofs = driver.fencingProofs
                 evaluation.testStarts = driver.testStarts
                 evaluation.diskVerdicts = driver.diskVerdicts
-                obstacles = probeObstacles(evaluation)
+                findings = probeFindings(evaluation)
                 driver.fencingProofs = evaluation.fencingProofs
-                if obstacles.isEmpty { try driver.recordWaivers(of: evaluation.waived) }
+                if findings.isEmpty { try driver.recordWaivers(of: evaluation.waived) }
                 probedAt = site.now
                 for (resource, times) in evaluation.commits { driver.availability.note(times, of: resource) }
                 // The cluster may have changed during a slow probe.
-                if obstacles.isEmpty, !driver.hasFreshSurvey { continue }
+                if findings.isEmpty, !driver.hasFreshSurvey { continue }
             }
-            timer.note(obstacles, at: site.now)
-            if obstacles.isEmpty, isDue {
+            timer.note(findings, at: site.now)
+            if findings.isEmpty, isDue {
                 try driver.recordWaivers(of: evaluation.waived)
                 return open(on: snapshot)
             }
-            if !obstacles.isEmpty { try handle(obstacles, on: snapshot) }
-            report(obstacles, on: snapshot)
+            if !findings.isEmpty { try handle(findings, on: snapshot) }
+            report(findings, on: snapshot)
             var backoff = min((site.now - timer.start) / 10, Self.pollInterval.upperBound)
             if retreats { backoff = min(backoff, snapshot.survey.time + Self.watchInterval - site.now) }
             if gate.isUrgent {
-                let lacksOnlyScores = !obstacles.isEmpty && obstacles.allSatisfy { $0.check == .replicas }
+                let lacksOnlyScores = !findings.isEmpty && findings.allSatisfy { $0.check == .replicas }
                 if lacksOnlyScores { driver.method.updateScores(on: snapshot) }
                 backoff = min(backoff, Self.urgentInterval)
             }
-            backoff = min(backoff, end(ofWaitFor: obstacles) - site.now)
-            if gate.name == .stop, obstacles.contains(where: { $0.isOf(.notMoved) }), snapshot.transition != nil {
+            backoff = min(backoff, end(ofWaitFor: findings) - site.now)
+            if gate.name == .stop, findings.contains(where: { $0.isOf(.notMoved) }), snapshot.transition != nil {
                 driver.movingDC = snapshot.dc?.name
                 backoff = 0
             }
@@ -91,10 +91,10 @@ struct GateWait {
         }
     }
 
-    private mutating func surveyObstacles(_ evaluation: GateEvaluation) -> [Obstacle] {
+    private mutating func surveyFindings(_ evaluation: GateEvaluation) -> [DriverFinding] {
         let snapshot = evaluation.snapshot
-        let obstacles = evaluation.obstacles(to: checks.filter { $0.phase != .probe })
-        guard obstacles.isEmpty else { return obstacles }
+        let findings = evaluation.findings(of: checks.filter { $0.phase != .probe })
+        guard findings.isEmpty else { return findings }
         if gate.duration == .trial, !driver.options.accepted.contains(.servicesSurvive) {
             do { try setTrialDuration(on: snapshot) } catch { return [error] }
         }
@@ -103,19 +103,19 @@ struct GateWait {
         let delay = slowest.map { "\($0.text) was the slowest query, and " } ?? ""
         let text =
             "\(delay)the nodes took more than \(Int(lifetime)) s to answer: check the load, or raise --query-timeout"
-        return [Obstacle(Problem(.unknown, text), node: slowest?.node)]
+        return [DriverFinding(Problem(.unknown, text), node: slowest?.node)]
     }
 
     /// The replicas come first, so that a resynchronisation gets its own timeout, and again after slow probes.
-    private func probeObstacles(_ evaluation: GateEvaluation) -> [Obstacle] {
+    private func probeFindings(_ evaluation: GateEvaluation) -> [DriverFinding] {
         let start = site.now
-        let obstacles = evaluation.obstacles(to: checks.filter { $0.phase == .probe })
-        guard obstacles.isEmpty, site.now - start > lifetime else { return obstacles }
+        let findings = evaluation.findings(of: checks.filter { $0.phase == .probe })
+        guard findings.isEmpty, site.now - start > lifetime else { return findings }
         evaluation.services = nil
-        return evaluation.obstacles(to: checks.filter { $0 == .replication || $0 == .replicas })
+        return evaluation.findings(of: checks.filter { $0 == .replication || $0 == .replicas })
     }
 
-    private mutating func setTrialDuration(on snapshot: ClusterSnapshot) throws(Obstacle) {
+    private mutating func setTrialDuration(on snapshot: ClusterSnapshot) throws(DriverFinding) {
         guard let instances = snapshot.instances else { throw snapshot.noDC }
         if catalog == nil { catalog = try driver.readCatalog(on: snapshot) }
         var tried = Set(instances.filter { !$0.isFenceDevice }.map(\.resource))
@@ -150,18 +150,18 @@ struct GateWait {
     }
 
     /// Throws if the gate must not wait any longer.
-    private mutating func handle(_ obstacles: [Obstacle], on snapshot: ClusterSnapshot) throws {
+    private mutating func handle(_ findings: [DriverFinding], on snapshot: ClusterSnapshot) throws {
         probedAt = nil
-        if let node = gate.node, obstacles.contains(where: { $0.check == .consent && $0.isOf(.pointOfNoReturn) }) {
+        if let node = gate.node, findings.contains(where: { $0.check == .consent && $0.isOf(.pointOfNoReturn) }) {
             throw driver.method.pointOfNoReturn(at: node, on: snapshot)
         }
-        if obstacles.allSatisfy({ $0.isOf(.manualStep) }) { throw DriverOutcome.needsOperator(obstacles) }
-        if obstacles.allSatisfy(\.isCatchingUp), !timer.noteResynchronisation(at: site.now, limit: syncTimeout) {
-            var outcome = driver.failure(at: gate.name, gate.node, obstacles, on: snapshot)
+        if findings.allSatisfy({ $0.isOf(.manualStep) }) { throw DriverOutcome.needsOperator(findings) }
+        if findings.allSatisfy(\.isCatchingUp), !timer.noteResynchronisation(at: site.now, limit: syncTimeout) {
+            var outcome = driver.failure(at: gate.name, gate.node, findings, on: snapshot)
             outcome.remedy = "The replica needs more than --sync-timeout. Repeat the command to keep waiting."
             throw outcome
         }
-        if obstacles.allSatisfy(\.isPartOfTransition), let actions = snapshot.transition {
+        if findings.allSatisfy(\.isPartOfTransition), let actions = snapshot.transition {
             var known = catalog
             timer.noteTransition(actions, at: site.now) { [driver] in
                 known = known ?? (try? driver.readCatalog(on: snapshot))
@@ -169,30 +169,30 @@ struct GateWait {
             }
             catalog = known
         }
-        if site.now >= timer.expiry { throw driver.failure(at: gate.name, gate.node, obstacles, on: snapshot) }
+        if site.now >= timer.expiry { throw driver.failure(at: gate.name, gate.node, findings, on: snapshot) }
     }
 
-    private mutating func report(_ obstacles: [Obstacle], on snapshot: ClusterSnapshot) {
-        let text = text(for: obstacles, on: snapshot)
-        let end = end(ofWaitFor: obstacles)
+    private mutating func report(_ findings: [DriverFinding], on snapshot: ClusterSnapshot) {
+        let text = text(for: findings, on: snapshot)
+        let end = end(ofWaitFor: findings)
         let hasMoved = abs(end - (lastEvent?.until ?? end)) > Self.pollInterval.upperBound
-        guard text != lastEvent?.text || obstacles != lastEvent?.seen || hasMoved else { return }
+        guard text != lastEvent?.text || findings != lastEvent?.seen || hasMoved else { return }
         var event = DriverEvent(event: .waiting, time: site.now, node: gate.node?.name, text: text, gate: gate.name)
-        event.seen = obstacles
+        event.seen = findings
         event.since = timer.start
         event.until = end
         site.report(event)
         lastEvent = event
     }
 
-    private func end(ofWaitFor obstacles: [Obstacle]) -> Double {
-        guard !obstacles.isEmpty else { return site.now + timer.remaining(at: site.now) }
-        guard obstacles.allSatisfy(\.isCatchingUp) else { return timer.expiry }
+    private func end(ofWaitFor findings: [DriverFinding]) -> Double {
+        guard !findings.isEmpty else { return site.now + timer.remaining(at: site.now) }
+        guard findings.allSatisfy(\.isCatchingUp) else { return timer.expiry }
         return timer.endOfResynchronisation(limit: syncTimeout) ?? timer.expiry
     }
 
-    private func text(for obstacles: [Obstacle], on snapshot: ClusterSnapshot) -> String {
-        guard let first = obstacles.first(where: { !$0.isPartOfTransition }) ?? obstacles.last else {
+    private func text(for findings: [DriverFinding], on snapshot: ClusterSnapshot) -> String {
+        guard let first = findings.first(where: { !$0.isPartOfTransition }) ?? findings.last else {
             if checks == [.alone] { return "waiting \(Int(timer.duration)) s for any sign of the other node" }
             let subject =
                 gate.duration == .trial ? "the services have run without a failure" : "the cluster has been healthy"

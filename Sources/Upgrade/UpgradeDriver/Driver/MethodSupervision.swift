@@ -12,7 +12,7 @@ protocol MethodSupervision {
     /// After each survey of a gate. Returns whether it has changed the cluster.
     func tend(_ snapshot: ClusterSnapshot) throws -> Bool
     /// What ends a step that `retreats` at once.
-    func harm(in snapshot: ClusterSnapshot) -> [Obstacle]
+    func harm(in snapshot: ClusterSnapshot) -> [DriverFinding]
     /// While an urgent gate waits only for the agents' view of the replicas.
     func updateScores(on snapshot: ClusterSnapshot)
     func watchHook(of step: Step, on snapshot: ClusterSnapshot) throws

@@ -40,7 +40,7 @@ extension Driver {
             let run = HookRun(name: visit.run(of: hook))
             let result = site.call(hook, for: node, run: run, timeout: options.hookTimeout) {}
             if case .running(let text) = result {
-                throw failure(at: nil, node, [Obstacle(.hookRunning, node: node.name, text)])
+                throw failure(at: nil, node, [DriverFinding(.hookRunning, node: node.name, text)])
             }
         }
     }

@@ -112,12 +112,12 @@ extension Driver {
         if let interruption { throw interruption }
         switch result {
         case .succeeded(let output): hookOutput = output
-        case .running(let text): throw failure(at: nil, node, [Obstacle(.hookRunning, node: node.name, text)])
+        case .running(let text): throw failure(at: nil, node, [DriverFinding(.hookRunning, node: node.name, text)])
         case .failed(let text):
             try record(step.entry(.failed, at: site.now), step.title)
             // The advice differs if the other node was lost meanwhile.
             let snapshot = outageRecord.outages.isEmpty || options.fencedNode != nil ? nil : surveyCluster()
-            throw failure(at: nil, node, [Obstacle(.hookFailed, node: node.name, text)], on: snapshot)
+            throw failure(at: nil, node, [DriverFinding(.hookFailed, node: node.name, text)], on: snapshot)
         }
     }
 }

@@ -79,7 +79,7 @@ protocol MethodObservation {
     /// Adds what the journal must keep because it cannot be observed later.
     func addObservations(of snapshot: ClusterSnapshot, to entry: inout JournalEntry)
     /// For `status`.
-    func problems(in snapshot: ClusterSnapshot, isRunning: Bool) -> [Obstacle]
+    func problems(in snapshot: ClusterSnapshot, isRunning: Bool) -> [DriverFinding]
     /// For `status`; nil if all services have one manager.
     func services(in snapshot: ClusterSnapshot) -> [ServiceStatus]?
     /// For `status`; nil if all nodes have their configured votes.
@@ -114,7 +114,7 @@ struct FirstTrial {
     var advice: String
     var notes: [String] = []
     /// What will close a later gate.
-    var findings: [Obstacle] = []
+    var findings: [DriverFinding] = []
 }
 
 /// A method's part in the driver's messages.
@@ -135,7 +135,7 @@ protocol MethodAdvice {
     func circumstance(in snapshot: ClusterSnapshot?) -> String?
 
     /// How to go on without a node that does not answer.
-    func adviceForLostNode(among obstacles: [Obstacle], on snapshot: ClusterSnapshot?) -> String?
+    func adviceForLostNode(among findings: [DriverFinding], on snapshot: ClusterSnapshot?) -> String?
     func mayRollBack(_ node: UpgradePlan.Node, on snapshot: ClusterSnapshot?) -> Bool
     /// Whether a failure with no node away has been undone, and so is no problem of the cluster.
     var undoesFailures: Bool { get }

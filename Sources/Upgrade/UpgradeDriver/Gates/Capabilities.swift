@@ -14,22 +14,22 @@ struct Capabilities: Codable, Sendable {
 
 extension UpgradeSite {
     /// The CIB for a node that is out of the cluster. Quorum is not needed: the peers may be waiting for its vote.
-    func readCIB(for node: UpgradePlan.Node, on snapshot: ClusterSnapshot) throws(Obstacle) -> String {
+    func readCIB(for node: UpgradePlan.Node, on snapshot: ClusterSnapshot) throws(DriverFinding) -> String {
         let peers = snapshot.plan.peers(of: node).map(\.name)
         guard let holder = peers.last(where: { snapshot.survey[$0]?.observed.pacemaker.value != nil }) else {
             let text = "needs the CIB from one of \(Phrase.commaList(peers)): start Pacemaker there"
-            throw Obstacle(.noOldNode, node: node.name, text)
+            throw DriverFinding(.noOldNode, node: node.name, text)
         }
         return try ask(.readCIB, on: holder, for: \.asText)
     }
 
-    func probeResources(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot) throws(Obstacle) -> [String:
+    func probeResources(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot) throws(DriverFinding) -> [String:
         ProbeResult]
     {
         try ask(.probeResources(cib: readCIB(for: node, on: snapshot)), on: node.name, for: \.asProbes)
     }
 
-    func capabilities(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot, simulates: Bool) throws(Obstacle)
+    func capabilities(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot, simulates: Bool) throws(DriverFinding)
         -> Capabilities
     {
         var capabilities = Capabilities(links: try links(of: node))
@@ -40,13 +40,13 @@ extension UpgradeSite {
         return capabilities
     }
 
-    fileprivate func links(of node: UpgradePlan.Node) throws(Obstacle) -> [Int: [UInt32]] {
+    fileprivate func links(of node: UpgradePlan.Node) throws(DriverFinding) -> [Int: [UInt32]] {
         try ask(.observe(paths: [], links: true), on: node.name, for: \.asReport).links
     }
 
     /// What a cluster node would run alone. A remote node needs the others, so it gets a preference for `resources`.
     fileprivate func services(for node: UpgradePlan.Node, preferring resources: [String], on snapshot: ClusterSnapshot)
-        throws(Obstacle) -> [String]
+        throws(DriverFinding) -> [String]
     {
         let standbys = snapshot.plan.resourceHosts(besides: node).map { CIBChange(.standby(node: $0), "on") }
         let preferences = resources.map { CIBChange(.location(resource: $0, node: node.name, role: nil), "INFINITY") }
@@ -55,7 +55,7 @@ extension UpgradeSite {
         return node.kind == .cluster ? services : services.filter(resources.contains)
     }
 
-    fileprivate func startableResources(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot) throws(Obstacle)
+    fileprivate func startableResources(of node: UpgradePlan.Node, on snapshot: ClusterSnapshot) throws(DriverFinding)
         -> [String]
     {
         guard let dc = snapshot.dc else { throw snapshot.noDC }
@@ -65,7 +65,8 @@ extension UpgradeSite {
     }
 
     /// Where the DC's scheduler would run the resources after `changes`.
-    func placement(after changes: [CIBChange], on snapshot: ClusterSnapshot) throws(Obstacle) -> [ResourceInstance] {
+    func placement(after changes: [CIBChange], on snapshot: ClusterSnapshot) throws(DriverFinding) -> [ResourceInstance]
+    {
         guard let instances = snapshot.instances, let dc = snapshot.dc else { throw snapshot.noDC }
         let simulation = try ask(.simulate([changes.map { PlannedChange($0) }]), on: dc.name) {
             $0.asSimulation(count: 1)
@@ -83,14 +84,14 @@ extension GateEvaluation {
     private static let capabilityTimeout = 60.0
 
     /// Standby does not prevent probes, and Pacemaker's reaction to a bad one hits the serving node.
-    func changedProbes(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func changedProbes(of node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         guard let before = snapshot.progress.visit?.probes else { return [] }
         return try site.probeResources(of: node, on: snapshot).sorted { $0.key < $1.key }.compactMap { resource, now in
             before[resource].flatMap { now.regression(of: resource, since: $0) }.map { loss($0, of: node, .probes) }
         }
     }
 
-    func lostCapabilities(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func lostCapabilities(of node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         // Links and instances are missing for as long as another node is locked out.
         guard let before = snapshot.progress.visit?.departure?.capabilities, snapshot.lockedOut.isEmpty else {
             return []
@@ -98,7 +99,7 @@ extension GateEvaluation {
         let isInStandby = gate.name == .online
         // Until the node's probes have ended, the scheduler assumes that they succeed.
         if isInStandby, snapshot.transition != nil {
-            return [Obstacle(Problem(.pacemakerBusy, "Pacemaker has actions pending"))]
+            return [DriverFinding(Problem(.pacemakerBusy, "Pacemaker has actions pending"))]
         }
         var losses = try lostLinks(of: node, since: before)
         losses += try lostUnits(of: node)
@@ -114,7 +115,7 @@ extension GateEvaluation {
         return losses.map { loss($0, of: node, .capabilities) }
     }
 
-    private func lostLinks(of node: UpgradePlan.Node, since before: Capabilities) throws(Obstacle) -> [String] {
+    private func lostLinks(of node: UpgradePlan.Node, since before: Capabilities) throws(DriverFinding) -> [String] {
         let now = try site.links(of: node)
         return before.links.sorted { $0.key < $1.key }.compactMap { link, ids in
             let lost = Set(ids).subtracting(now[link] ?? [])
@@ -123,7 +124,7 @@ extension GateEvaluation {
         }
     }
 
-    private func lostUnits(of node: UpgradePlan.Node) throws(Obstacle) -> [String] {
+    private func lostUnits(of node: UpgradePlan.Node) throws(DriverFinding) -> [String] {
         guard let names = snapshot.progress.visit?.units?.names, !names.isEmpty else { return [] }
         return try site.ask(.readUnits(names: names), on: node.name, for: \.asUnits).compactMap { unit in
             unit.regression(isSameRelease: snapshot.plan.isPatchRun).map {
@@ -132,7 +133,8 @@ extension GateEvaluation {
         }
     }
 
-    private func lostStarts(of node: UpgradePlan.Node, since before: Capabilities) throws(Obstacle) -> Set<String> {
+    private func lostStarts(of node: UpgradePlan.Node, since before: Capabilities) throws(DriverFinding) -> Set<String>
+    {
         guard let startable = before.startable else { return [] }
         // Any replica of a bundle may be the one that starts.
         let replicas = snapshot.expectedInstances.filter { $0.bundlePart != nil }.resources
@@ -140,7 +142,9 @@ extension GateEvaluation {
         return required(among: startable).subtracting(now + replicas)
     }
 
-    private func lostServices(of node: UpgradePlan.Node, since before: Capabilities) throws(Obstacle) -> Set<String> {
+    private func lostServices(of node: UpgradePlan.Node, since before: Capabilities) throws(DriverFinding) -> Set<
+        String
+    > {
         guard let services = before.services.map(required) else { return [] }
         let lost = services.subtracting(try site.services(for: node, preferring: services.sorted(), on: snapshot))
         // These agents let only one replica be promoted, and whatever follows the primary depends on that.
@@ -166,8 +170,8 @@ extension GateEvaluation {
             .sorted()
     }
 
-    private func loss(_ text: String, of node: UpgradePlan.Node, _ check: Check) -> Obstacle {
-        Obstacle(.wrongSystem, node: node.name, text).offering(check)
+    private func loss(_ text: String, of node: UpgradePlan.Node, _ check: Check) -> DriverFinding {
+        DriverFinding(.wrongSystem, node: node.name, text).offering(check)
             .lasting(Self.capabilityTimeout)
     }
 }

@@ -3,7 +3,7 @@ import UpgradeModel
 
 /// One survey of the cluster, with the plan and the journal that say what it should look like.
 ///
-/// Its checks return their obstacles. Whatever is unknown is an obstacle, so only an empty list is a pass.
+/// Its checks return their findings. Whatever is unknown is a finding, so only an empty list is a pass.
 struct ClusterSnapshot {
     typealias ManagedNode = (node: UpgradePlan.Node, report: NodeReport, pacemaker: PacemakerState)
 
@@ -33,20 +33,21 @@ struct ClusterSnapshot {
     }
 
     /// Why `node` gave no report.
-    func silence(of node: UpgradePlan.Node) -> Obstacle {
-        var obstacle = survey.failures[node.name] ?? Obstacle(.unreachable, "did not answer")
-        obstacle.node = node.name
-        return obstacle.isOf(.hostKey) ? obstacle.final : obstacle
+    func silence(of node: UpgradePlan.Node) -> DriverFinding {
+        var finding = survey.failures[node.name] ?? DriverFinding(.unreachable, "did not answer")
+        finding.node = node.name
+        return finding.isOf(.hostKey) ? finding.final : finding
     }
 
-    func silence(among nodes: [UpgradePlan.Node]) -> [Obstacle] { obstacles(on: nodes) { _, _ in [] } }
+    func silence(among nodes: [UpgradePlan.Node]) -> [DriverFinding] { findings(on: nodes) { _, _ in [] } }
 
-    func unavailability(of nodes: [UpgradePlan.Node]) -> [Obstacle] {
-        obstacles(on: nodes) { node, _ in activity(on: node) }
+    func unavailability(of nodes: [UpgradePlan.Node]) -> [DriverFinding] {
+        findings(on: nodes) { node, _ in activity(on: node) }
     }
 
     /// The silence of each of `nodes`, or else what `examine` finds in its report.
-    func obstacles(on nodes: [UpgradePlan.Node], _ examine: (UpgradePlan.Node, NodeReport) -> [Obstacle]) -> [Obstacle]
+    func findings(on nodes: [UpgradePlan.Node], _ examine: (UpgradePlan.Node, NodeReport) -> [DriverFinding])
+        -> [DriverFinding]
     {
         nodes.flatMap { node in
             survey[node.name].map { examine(node, $0).map { $0.on(node.name) } } ?? [silence(of: node)]
@@ -54,7 +55,7 @@ struct ClusterSnapshot {
     }
 
     /// A step that a killed driver has left running.
-    func activity(on node: UpgradePlan.Node) -> [Obstacle] {
+    func activity(on node: UpgradePlan.Node) -> [DriverFinding] {
         survey[node.name]?.isBusy == true ? [.earlierStep.on(node.name)] : []
     }
 
@@ -64,16 +65,16 @@ struct ClusterSnapshot {
     }
 
     /// Why `nodesWithDC` is empty.
-    var noDC: Obstacle {
-        unknownPacemaker() ?? Obstacle(Problem(.pacemakerStopped, "no node has a Pacemaker with a DC: start it"))
+    var noDC: DriverFinding {
+        unknownPacemaker() ?? DriverFinding(Problem(.pacemakerStopped, "no node has a Pacemaker with a DC: start it"))
     }
 
     /// A node that has not answered has not said that there is no DC. One that the driver has stopped does not count.
-    func unknownPacemaker(besides excluded: UpgradePlan.Node? = nil) -> Obstacle? {
+    func unknownPacemaker(besides excluded: UpgradePlan.Node? = nil) -> DriverFinding? {
         let absent = progress.visit?.absentSince == nil ? nil : progress.visit?.node
         for node in plan.peers(of: excluded) where node.name != absent && !survey.oldNodes.contains(node.name) {
             if let failure = survey.failures[node.name] {
-                return Obstacle(
+                return DriverFinding(
                     Problem(.unknown, "the state of Pacemaker is unknown: \(failure.text)"),
                     node: node.name
                 )
@@ -106,7 +107,7 @@ struct ClusterSnapshot {
     }
 
     /// A node that can read and write the CIB, if possible another than `node`.
-    func cibNode(besides node: UpgradePlan.Node?) throws(Obstacle) -> String {
+    func cibNode(besides node: UpgradePlan.Node?) throws(DriverFinding) -> String {
         if let found = (nodesWithDC(besides: node) + nodesWithDC()).first { return found.node.name }
         // Without quorum the CIB can still be changed.
         let found = plan.clusterNodes.last { survey[$0.name]?.observed.pacemaker.value?.dc != nil }
@@ -114,13 +115,15 @@ struct ClusterSnapshot {
         return found.name
     }
 
-    func oneMemberOfEachRing() throws(Obstacle) -> [String] {
+    func oneMemberOfEachRing() throws(DriverFinding) -> [String] {
         var rings: Set<[UInt32]> = []
         let names = plan.clusterNodes.map(\.name).filter { name in
             guard let ring = survey[name]?.observed.corosync.value else { return false }
             return rings.insert(ring.members.map(\.id)).inserted
         }
-        guard !names.isEmpty else { throw Obstacle(Problem(.corosyncStopped, "corosync answers on no node: start it")) }
+        guard !names.isEmpty else {
+            throw DriverFinding(Problem(.corosyncStopped, "corosync answers on no node: start it"))
+        }
         return names
     }
 

@@ -28,7 +28,7 @@ extension GateEvaluation {
     private static let fenceTimeout = 15.0
 
     /// Asks the node that returns, the nodes that stay when one leaves, or at the end all of them.
-    func fenceFaults() -> [Obstacle] {
+    func fenceFaults() -> [DriverFinding] {
         let absent = snapshot.progress.withdrawn.union(snapshot.lockedOut.map(\.name))
         let fencers = snapshot.plan.pacemakerNodes.filter { node in
             guard let subject = gate.node, gate.name != .leave else {
@@ -50,8 +50,8 @@ extension GateEvaluation {
     }
 
     /// The nodes take turns, because many devices accept only one login at a time. `cib` is for a node that joins.
-    func fenceFaults(on nodes: [String], against running: [String], cib: String? = nil) -> [Obstacle] {
-        nodes.flatMap { node -> [Obstacle] in
+    func fenceFaults(on nodes: [String], against running: [String], cib: String? = nil) -> [DriverFinding] {
+        nodes.flatMap { node -> [DriverFinding] in
             let bootID = snapshot.survey[node]?.system.bootID
             if let proof = fencingProofs.byNode[node], proof.bootID == bootID, proof.targets.isSuperset(of: running),
                 site.now - proof.time < FencingProofs.lifetime
@@ -59,11 +59,11 @@ extension GateEvaluation {
                 return []
             }
             let answers = site.ask(.probeFencing(running: running, cib: cib), on: [node], for: \.asProbes)
-            let faults = answers.obstacles { results in
-                results.sorted { $0.key < $1.key }.flatMap { device, result -> [Obstacle] in
+            let faults = answers.findings { results in
+                results.sorted { $0.key < $1.key }.flatMap { device, result -> [DriverFinding] in
                     if let remark = result.reason { fencingProofs.remarks.insert(remark) }
                     return (result.mismatches?.map(\.text) ?? ["not checked: \(device)"]).map {
-                        Obstacle(.resource, "\($0): correct that").lasting(Self.fenceTimeout).offering(
+                        DriverFinding(.resource, "\($0): correct that").lasting(Self.fenceTimeout).offering(
                             .fencing,
                             of: "\(device)@\(node)",
                             ", or pass"

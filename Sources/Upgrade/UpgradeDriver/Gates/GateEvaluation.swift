@@ -19,7 +19,7 @@ final class GateEvaluation {
     /// The check that is being evaluated.
     private(set) var current: Check?
     /// The findings that the administrator has accepted.
-    private(set) var waived: [Obstacle] = []
+    private(set) var waived: [DriverFinding] = []
 
     init(_ gate: GateDefinition, on snapshot: ClusterSnapshot, site: any UpgradeSite, options: Driver.Options) {
         self.gate = gate
@@ -29,29 +29,29 @@ final class GateEvaluation {
     }
 
     /// Why not all of `checks` have passed.
-    func obstacles(to checks: [Check]) -> [Obstacle] {
-        var all: [Obstacle] = []
+    func findings(of checks: [Check]) -> [DriverFinding] {
+        var all: [DriverFinding] = []
         for check in checks where !options.accepted.skips(check) && (all.isEmpty || check.phase == .always) {
-            for obstacle in findings(of: check) {
-                if options.accepted.covers(obstacle) { waived.append(obstacle) } else { all.append(obstacle) }
+            for finding in allFindings(of: check) {
+                if options.accepted.covers(finding) { waived.append(finding) } else { all.append(finding) }
             }
         }
         return all.map(\.notingMissingProgram).map(snapshot.explaining).distinct
     }
 
-    private func findings(of check: Check) -> [Obstacle] {
+    private func allFindings(of check: Check) -> [DriverFinding] {
         current = check
         // Without an answer, none of its parts has passed.
         let unwaived = ([check] + check.parts).first { !options.accepted.contains($0) } ?? check
         do {
-            return try check.evaluate(self).map { obstacle in
-                guard obstacle.check ?? check == check, obstacle.isMissingAnswer else {
-                    return obstacle.found(by: obstacle.check ?? check)
+            return try check.evaluate(self).map { finding in
+                guard finding.check ?? check == check, finding.isMissingAnswer else {
+                    return finding.found(by: finding.check ?? check)
                 }
-                return obstacle.found(by: unwaived)
+                return finding.found(by: unwaived)
             }
         } catch {
-            return [(error as? Obstacle ?? Obstacle(.stepFailed, "\(error)")).found(by: unwaived)]
+            return [(error as? DriverFinding ?? DriverFinding(.stepFailed, "\(error)")).found(by: unwaived)]
         }
     }
 
@@ -71,10 +71,10 @@ final class GateEvaluation {
     /// Failed resources may be the reason for a rollback, or the work of a stack that started at boot.
     var toleratesFailures: Bool { gate.isForRollback || snapshot.progress.visit?.hasDone(.stop) == true }
 
-    var node: UpgradePlan.Node { get throws(Obstacle) { try visit.node } }
+    var node: UpgradePlan.Node { get throws(DriverFinding) { try visit.node } }
 
     var visit: (node: UpgradePlan.Node, purpose: VisitPurpose) {
-        get throws(Obstacle) {
+        get throws(DriverFinding) {
             guard case .node(let node, let purpose) = gate.subject else { throw misplacedCheck }
             return (node, purpose)
         }
@@ -82,15 +82,15 @@ final class GateEvaluation {
 
     /// That of a reload's stage, or of a handover.
     var stageIndex: Int {
-        get throws(Obstacle) {
+        get throws(DriverFinding) {
             guard case .stage(let index) = gate.subject else { throw misplacedCheck }
             return index
         }
     }
 
-    var stage: UpgradePlan.Stage { get throws(Obstacle) { snapshot.plan.stages[try stageIndex] } }
+    var stage: UpgradePlan.Stage { get throws(DriverFinding) { snapshot.plan.stages[try stageIndex] } }
 
-    var misplacedCheck: Obstacle {
-        Obstacle(.stepFailed, "a check does not apply to the gate `\(gate.name.rawValue)`: report this bug").final
+    var misplacedCheck: DriverFinding {
+        DriverFinding(.stepFailed, "a check does not apply to the gate `\(gate.name.rawValue)`: report this bug").final
     }
 }

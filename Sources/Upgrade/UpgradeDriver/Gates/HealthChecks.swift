@@ -5,29 +5,29 @@ import UpgradeModel
 extension ClusterSnapshot {
     /// The cluster's problems, apart from the state of `excused`. If that is locked out, so may others be, and none of
     /// them can return before its visit.
-    func health(excusing excused: UpgradePlan.Node? = nil, toleratingFailures: Bool = false) -> [Obstacle] {
+    func health(excusing excused: UpgradePlan.Node? = nil, toleratingFailures: Bool = false) -> [DriverFinding] {
         let excused = excused.map { [$0] + (isLockedOut($0) ? lockedOut : []) } ?? []
-        var obstacles: [Obstacle] = []
+        var findings: [DriverFinding] = []
         for node in plan.nodes where !excused.contains(where: { $0.name == node.name }) {
             guard let report = survey[node.name] else {
-                obstacles.append(silence(of: node))
+                findings.append(silence(of: node))
                 continue
             }
-            obstacles += activity(on: node)
-            obstacles += node.kind == .cluster ? faults(of: node, report, excusing: excused) : connection(of: node)
+            findings += activity(on: node)
+            findings += node.kind == .cluster ? faults(of: node, report, excusing: excused) : connection(of: node)
         }
-        if toleratingFailures { obstacles.removeAll { $0.isOf(problem: .pacemakerFailure) } }
+        if toleratingFailures { findings.removeAll { $0.isOf(problem: .pacemakerFailure) } }
         // A reload moves no resource, and maintenance-mode protects a node that misses a change of key.
-        if plan.method == .reload { obstacles.removeAll { $0.isOf(problem: .maintenance) } }
+        if plan.method == .reload { findings.removeAll { $0.isOf(problem: .maintenance) } }
         // All nodes see most problems, and one of them is enough.
         var seen: Set<String> = []
-        return obstacles.filter {
+        return findings.filter {
             $0.isOf(.unreachable) || $0.isOf(problem: .corosyncStopped) || seen.insert($0.text).inserted
         }
     }
 
     private func faults(of node: UpgradePlan.Node, _ report: NodeReport, excusing excused: [UpgradePlan.Node])
-        -> [Obstacle]
+        -> [DriverFinding]
     {
         let expected = plan.clusterNodes.filter { !excused.map(\.name).contains($0.name) }
         var observation = report.observed
@@ -58,7 +58,7 @@ extension ClusterSnapshot {
         let isUpgraded = progress.upgraded.contains(node.name) && progress.visit?.node != node.name
         let needsRelay = plan.method == .relay && isUpgraded && !progress.hasStarted(.detach)
         if needsRelay, report.relay == nil, relay.isEmpty, observation.corosync != .absent {
-            relay = [Obstacle(Problem(.relay, "no relay runs on \(node.name): start ringbridge-relay"))]
+            relay = [DriverFinding(Problem(.relay, "no relay runs on \(node.name): start ringbridge-relay"))]
         }
         // The guard may have stopped corosync, and then only its remedy is safe.
         if !relay.isEmpty, let index = problems.firstIndex(where: { $0.kind == .corosyncStopped }) {
@@ -72,14 +72,14 @@ extension ClusterSnapshot {
         }
         // The relays notice that the excused node is silent.
         if excused.first?.kind == .cluster { relay.removeAll { $0.isOf(problem: .relay) && report.relay != nil } }
-        return (problems.map { Obstacle($0) } + relay).map { $0.on(node.name) }
+        return (problems.map { DriverFinding($0) } + relay).map { $0.on(node.name) }
     }
 
-    private func connection(of node: UpgradePlan.Node) -> [Obstacle] {
+    private func connection(of node: UpgradePlan.Node) -> [DriverFinding] {
         let state = state(of: node)
         guard state != .online, state != .standby else { return [] }
         return [
-            Obstacle(
+            DriverFinding(
                 Problem(
                     .pacemakerNode,
                     "Pacemaker reports \(node.name) as \(state?.rawValue ?? "unknown"): bring it online"
@@ -89,12 +89,12 @@ extension ClusterSnapshot {
     }
 
     /// Daemons that systemd has not started cannot be stopped and started through it.
-    func units() -> [Obstacle] {
+    func units() -> [DriverFinding] {
         plan.nodes.flatMap { node in
             let needed: [ServiceUnit] =
                 node.kind != .cluster ? [.pacemakerRemote] : [.corosync] + (plan.isManaged(node) ? [.pacemaker] : [])
             return needed.filter { survey[node.name]?[$0].isActive == false }.map {
-                Obstacle(
+                DriverFinding(
                     .wrongSystem,
                     node: node.name,
                     "\($0.rawValue) is not active: start the cluster stack through systemd"
@@ -104,24 +104,24 @@ extension ClusterSnapshot {
     }
 
     /// Why the other nodes cannot spare `node`.
-    func margin(without node: UpgradePlan.Node) -> [Obstacle] {
+    func margin(without node: UpgradePlan.Node) -> [DriverFinding] {
         guard node.kind == .cluster else { return [] }
         let other = plan.clusterNodes.first { $0.name != node.name }
         guard let other else {
-            return [Obstacle(Problem(.noMargin, "\(node.name) is the only node: schedule downtime")).final]
+            return [DriverFinding(Problem(.noMargin, "\(node.name) is the only node: schedule downtime")).final]
         }
         guard let observation = survey[other.name]?.observed else { return [silence(of: other)] }
         return observation.problem(without: progress.id(of: node), called: node.name).map {
-            [Obstacle($0, node: node.name)]
+            [DriverFinding($0, node: node.name)]
         } ?? []
     }
 
     /// Files that were changed outside the plan. The driver would overwrite them, or a restart would pick them up.
-    func changedFiles(besides excused: UpgradePlan.Node?) -> [Obstacle] {
-        obstacles(on: plan.nodes.filter { $0.name != excused?.name }) { node, report in
+    func changedFiles(besides excused: UpgradePlan.Node?) -> [DriverFinding] {
+        findings(on: plan.nodes.filter { $0.name != excused?.name }) { node, report in
             progress.files(of: node, in: plan).filter { report.digests[$0.path] != $0.digest }.map {
                 let remedy = "restore it from \($0.name) in the plan's directory, and pause whatever has changed it"
-                return Obstacle(.filesChanged, "\($0.path) differs from the plan: \(remedy)").final
+                return DriverFinding(.filesChanged, "\($0.path) differs from the plan: \(remedy)").final
             }
         }
     }

@@ -4,7 +4,7 @@ import UpgradeModel
 extension GateEvaluation {
     private static let dlmPort = FirewallZone.Ports.dlm.first
 
-    func firewall(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func firewall(of node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         let plan = snapshot.plan
         let peers = plan.peers(of: node)
         if let peer = peers.last, peers.allSatisfy({ snapshot.survey[$0.name] == nil }) {
@@ -17,12 +17,12 @@ extension GateEvaluation {
             usesDLM: usesDLM,
             openedByDriver: opened
         )
-        let obstacles = faults.map { incomplete(node, $0, .firewall) }
-        guard usesDLM, obstacles.allSatisfy(options.accepted.covers) else { return obstacles }
-        return try obstacles + closedDLMPort(of: node)
+        let findings = faults.map { incomplete(node, $0, .firewall) }
+        guard usesDLM, findings.allSatisfy(options.accepted.covers) else { return findings }
+        return try findings + closedDLMPort(of: node)
     }
 
-    private func closedDLMPort(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    private func closedDLMPort(of node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         guard let peer = snapshot.plan.peers(of: node).last(where: { snapshot.survey[$0.name] != nil }) else {
             return []
         }
@@ -37,9 +37,9 @@ extension GateEvaluation {
     }
 
     /// For hosts whose former firewall is no guide. `udpPorts` are by host.
-    func firewalls(passing udpPorts: [String: [UInt16]], usesDLM: Bool) -> [Obstacle] {
+    func firewalls(passing udpPorts: [String: [UInt16]], usesDLM: Bool) -> [DriverFinding] {
         site.ask(.readHostSetup, on: udpPorts.keys.sorted(), for: \.asHostSetup).flatMap { answer in
-            [answer].obstacles { setup in
+            [answer].findings { setup in
                 let ports = udpPorts[answer.node] ?? []
                 return setup.faults(comparedTo: nil, usesDLM: usesDLM, openedByDriver: [], udpPorts: ports)
                     .map { Self.incomplete(answer.node, $0, .firewall) }
@@ -47,19 +47,19 @@ extension GateEvaluation {
         }
     }
 
-    func certificates(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func certificates(of node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         let faults = try setup(of: node).certificateFaults(comparedTo: snapshot.plan.setups[node.name])
         return faults.map { incomplete(node, $0, .certificates) }
     }
 
-    func hostSettings(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func hostSettings(of node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         let faults = try setup(of: node).lostSettings(comparedTo: snapshot.plan.setups[node.name])
         return faults.map { incomplete(node, $0, .hostSettings) }
     }
 
     /// The packages that the upgrade has changed and the rollback has not restored. A reinstalled system may differ in
     /// other ways.
-    func packages(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func packages(of node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         let history: PackageHistory = site.load()
         guard let before = history.before[node.name] else { return [] }
         let now = try site.ask(.readPackages, on: node.name, for: \.asPackages)
@@ -71,20 +71,20 @@ extension GateEvaluation {
         return [incomplete(node, "still has changes of the upgrade (\(first)\(others)): restore its system", .packages)]
     }
 
-    private func setup(of node: UpgradePlan.Node) throws(Obstacle) -> HostSetup {
+    private func setup(of node: UpgradePlan.Node) throws(DriverFinding) -> HostSetup {
         if let hostSetup { return hostSetup }
         let setup = try site.ask(.readHostSetup, on: node.name, for: \.asHostSetup)
         hostSetup = setup
         return setup
     }
 
-    private func incomplete(_ node: UpgradePlan.Node, _ text: String, _ check: Check) -> Obstacle {
+    private func incomplete(_ node: UpgradePlan.Node, _ text: String, _ check: Check) -> DriverFinding {
         Self.incomplete(node.name, text, check)
     }
 
-    private static func incomplete(_ node: String, _ text: String, _ check: Check) -> Obstacle {
+    private static func incomplete(_ node: String, _ text: String, _ check: Check) -> DriverFinding {
         // After a boot, ssh can be up before firewalld answers.
         let bootGrace = 20.0
-        return Obstacle(.wrongSystem, node: node, text).offering(check).lasting(bootGrace)
+        return DriverFinding(.wrongSystem, node: node, text).offering(check).lasting(bootGrace)
     }
 }

@@ -22,12 +22,14 @@ extension ClusterSnapshot {
 
     /// Whether the node has the system that its visit should have left it with. Any system answers ssh, also an
     /// installer.
-    func wrongSystem(on node: UpgradePlan.Node) -> [Obstacle] {
+    func wrongSystem(on node: UpgradePlan.Node) -> [DriverFinding] {
         guard let report = survey[node.name] else { return [silence(of: node)] }
         guard !report.isBusy else { return activity(on: node) }
         guard let change = plan.system, let visit = progress.visit, hasChangedSystem else { return [] }
         if needsReboot, report.system.bootID == visit.departure?.system.bootID {
-            return [Obstacle(.wrongBoot, node: node.name, "has not been rebooted since it left the cluster: reboot it")]
+            return [
+                DriverFinding(.wrongBoot, node: node.name, "has not been rebooted since it left the cluster: reboot it")
+            ]
         }
         let wanted = visit.purpose == .rollback ? progress.originals[node.name]?.system.release : change.release
         guard let wanted, !report.system.isRelease(wanted) else { return [] }
@@ -35,14 +37,18 @@ extension ClusterSnapshot {
         let correction = "pass --release \(report.system.release) if that is what you want"
         let remedy =
             visit.purpose == .rollback ? "restore its system" : "complete its upgrade, or \(correction)\(alternative)"
-        return [Obstacle(.wrongRelease, node: node.name, "runs \(report.system.release), not \(wanted): \(remedy)")]
+        return [
+            DriverFinding(.wrongRelease, node: node.name, "runs \(report.system.release), not \(wanted): \(remedy)")
+        ]
     }
 
     /// Whether that system can rejoin as the same node.
-    func missingPrerequisites(on node: UpgradePlan.Node, for purpose: VisitPurpose) -> [Obstacle] {
+    func missingPrerequisites(on node: UpgradePlan.Node, for purpose: VisitPurpose) -> [DriverFinding] {
         guard let report = survey[node.name] else { return [silence(of: node)] }
         guard let original = progress.originals[node.name] else {
-            return [Obstacle(.stepFailed, node: node.name, "the journal lacks its original state: restore it").final]
+            return [
+                DriverFinding(.stepFailed, node: node.name, "the journal lacks its original state: restore it").final
+            ]
         }
         let now = report.system
         let before = original.system
@@ -56,12 +62,12 @@ extension ClusterSnapshot {
         }
         let isUpgraded = purpose == .upgrade || purpose == .restart && progress.upgraded.contains(node.name)
         if node.kind == .cluster, missing.isEmpty { faults += wireFaults(now, before: before, isUpgraded: isUpgraded) }
-        var obstacles = faults.map { Obstacle(.wrongSystem, node: node.name, $0).final }
+        var findings = faults.map { DriverFinding(.wrongSystem, node: node.name, $0).final }
         // After a boot, ssh can be up before the cluster network.
         let absent = node.addresses.filter { !report.addresses.contains($0) }
         if !absent.isEmpty {
-            obstacles.append(
-                Obstacle(
+            findings.append(
+                DriverFinding(
                     .wrongSystem,
                     node: node.name,
                     "lacks the address \(Phrase.commaList(absent)): restore its network"
@@ -69,11 +75,13 @@ extension ClusterSnapshot {
             )
         }
         if state(of: node) == .unclean {
-            obstacles.append(
-                Obstacle(Problem(.pacemakerNode, "Pacemaker reports \(node.name) as unclean: wait until it is fenced"))
+            findings.append(
+                DriverFinding(
+                    Problem(.pacemakerNode, "Pacemaker reports \(node.name) as unclean: wait until it is fenced")
+                )
             )
         }
-        return obstacles
+        return findings
     }
 
     private func wireFaults(_ now: NodeReport.System, before: NodeReport.System, isUpgraded: Bool) -> [String] {
@@ -100,7 +108,7 @@ extension ClusterSnapshot {
     }
 
     /// Before anything starts above corosync: `node` and a node that has the CIB list each other.
-    func ringMembership(of node: UpgradePlan.Node, for purpose: VisitPurpose) -> [Obstacle] {
+    func ringMembership(of node: UpgradePlan.Node, for purpose: VisitPurpose) -> [DriverFinding] {
         guard let report = survey[node.name] else { return [silence(of: node)] }
         // A stack that already runs needs no peer. This node may be the only one left, and must then leave standby.
         let isRunning = progress.originals[node.name]?.active.allSatisfy { report[$0].isActive } == true
@@ -109,14 +117,14 @@ extension ClusterSnapshot {
             let started = progress.visit?.entries.last { $0.step == .startCorosync }?.system
             if let started, started.bootID != report.system.bootID, !report[.corosync].isActive {
                 let text = "has rebooted since corosync was started: find out why, and repeat the command"
-                return [Obstacle(.wrongBoot, node: node.name, text).final]
+                return [DriverFinding(.wrongBoot, node: node.name, text).final]
             }
-            let stopped = Obstacle(
+            let stopped = DriverFinding(
                 .notJoined,
                 node: node.name,
                 "corosync does not run: read `journalctl -u corosync` there"
             )
-            let unknown = Assessment.faults(report.observed).map { Obstacle($0, node: node.name) }
+            let unknown = Assessment.faults(report.observed).map { DriverFinding($0, node: node.name) }
             return (report.observed.corosync == .absent ? [stopped] : unknown) + report.relayProblems
         }
         let peers = plan.clusterNodes.filter { other in
@@ -133,7 +141,7 @@ extension ClusterSnapshot {
                     " (UDP \(Phrase.commaList(($0.temporaryPorts + $0.lastingPorts).sorted().map(String.init))))"
                 } ?? ""
             let text = "has not joined the ring: check its firewall\(ports), and read `journalctl -u corosync` there"
-            return [Obstacle(.notJoined, node: node.name, text)] + report.relayProblems + health(excusing: node)
+            return [DriverFinding(.notJoined, node: node.name, text)] + report.relayProblems + health(excusing: node)
         }
         guard plan.isManaged(node) else { return [] }
         var holders = nodesWithDC(besides: node).map(\.node).filter { holder in
@@ -148,7 +156,7 @@ extension ClusterSnapshot {
         guard holders.isEmpty else { return [] }
         let names = Phrase.commaList((needsOldNode ? old : plan.pacemakerPeers(of: node)).map(\.name))
         return [
-            Obstacle(
+            DriverFinding(
                 .noOldNode,
                 node: node.name,
                 "needs the CIB from a quorate Pacemaker on one of \(names): start it there"
@@ -157,7 +165,7 @@ extension ClusterSnapshot {
     }
 
     /// Before `node` leaves standby: Pacemaker has taken it in.
-    func pacemakerMembership(of node: UpgradePlan.Node) -> [Obstacle] {
+    func pacemakerMembership(of node: UpgradePlan.Node) -> [DriverFinding] {
         let state =
             state(of: node) ?? survey[node.name]?.observed.pacemaker.value?.nodes.first { $0.name == node.name }?.state
         guard state != .standby, state != .online else { return [] }
@@ -165,6 +173,6 @@ extension ClusterSnapshot {
         let text =
             "Pacemaker reports \(node.name) as \(state?.rawValue ?? "unknown"): "
             + "read its log there and on the DC if that persists"
-        return [Obstacle(Problem(.pacemakerNode, text), node: node.name)]
+        return [DriverFinding(Problem(.pacemakerNode, text), node: node.name)]
     }
 }

@@ -9,8 +9,8 @@ extension ClusterSnapshot {
     /// The same after a failed action. crm_mon and the DC answer a moment apart, so one survey does not prove it.
     private static let failureTimeout = 1.0
 
-    private func noDC(besides node: UpgradePlan.Node) -> Obstacle {
-        unknownPacemaker(besides: node) ?? Obstacle(Problem(.pacemakerBusy, "no other node has a DC"))
+    private func noDC(besides node: UpgradePlan.Node) -> DriverFinding {
+        unknownPacemaker(besides: node) ?? DriverFinding(Problem(.pacemakerBusy, "no other node has a DC"))
     }
 
     /// Whether `node` runs no Pacemaker, or without Pacemaker no corosync, so that nothing has to move.
@@ -37,7 +37,7 @@ extension ClusterSnapshot {
         return isDown && isExpected
     }
 
-    func healthBeforeLeaving(_ node: UpgradePlan.Node) -> [Obstacle] {
+    func healthBeforeLeaving(_ node: UpgradePlan.Node) -> [DriverFinding] {
         if isLockedOut(node) { return silence(among: [node]) + health(excusing: node, toleratingFailures: true) }
         guard progress.visit != nil else { return health() }
         let faults = others(sparing: node, toleratingFailures: false) + health()
@@ -47,49 +47,51 @@ extension ClusterSnapshot {
     }
 
     /// Why the other nodes cannot do without `node`. If one is lost during a visit, `node` is needed back at once.
-    func others(sparing node: UpgradePlan.Node, toleratingFailures: Bool) -> [Obstacle] {
+    func others(sparing node: UpgradePlan.Node, toleratingFailures: Bool) -> [DriverFinding] {
         let faults = health(excusing: node, toleratingFailures: toleratingFailures)
         guard progress.visit != nil else { return faults }
         // A node that has crashed does not answer, so in a cluster of two only `node` can report that it has left the
         // ring.
         let ring = survey[node.name]?.observed.corosync.value?.members.map(\.id)
         let lost = plan.clusterNodes.filter { ring?.contains(progress.id(of: $0)) == false }.map(\.name)
-        return faults.map { obstacle in
-            let isLost = obstacle.isOf(.unreachable) && lost.contains { $0 == obstacle.node }
-            return isLost || obstacle.isOf(problem: .nodeMissing, .noQuorum, .corosyncStopped, .pacemakerStopped)
-                ? obstacle.final : obstacle
+        return faults.map { finding in
+            let isLost = finding.isOf(.unreachable) && lost.contains { $0 == finding.node }
+            return isLost || finding.isOf(problem: .nodeMissing, .noQuorum, .corosyncStopped, .pacemakerStopped)
+                ? finding.final : finding
         }
     }
 
-    func lockspaces(on node: UpgradePlan.Node) -> [Obstacle] {
-        obstacles(on: [node]) { _, report in
+    func lockspaces(on node: UpgradePlan.Node) -> [DriverFinding] {
+        findings(on: [node]) { _, report in
             if let reason = report.observed.dlm.reason {
-                return [Obstacle(Problem(.unknown, "the state of the DLM is unknown (\(reason)): run `dlm_tool ls`"))]
+                return [
+                    DriverFinding(Problem(.unknown, "the state of the DLM is unknown (\(reason)): run `dlm_tool ls`"))
+                ]
             }
             guard let names = report.observed.dlm.value?.map(\.name), !names.isEmpty else { return [] }
             let text = "still has the DLM lockspaces \(Phrase.commaList(names)): unmount what Pacemaker does not manage"
-            return [Obstacle(Problem(.dlm, text)).lasting(Self.idleTimeout)]
+            return [DriverFinding(Problem(.dlm, text)).lasting(Self.idleTimeout)]
         }
     }
 
     /// A service that Pacemaker had to recover has not survived its trial, even if it runs again.
-    func failedServices(besides node: UpgradePlan.Node) -> [Obstacle] {
+    func failedServices(besides node: UpgradePlan.Node) -> [DriverFinding] {
         guard let peer = nodesWithDC(besides: node).first else { return [noDC(besides: node)] }
         guard !peer.pacemaker.failures.isEmpty else { return [] }
         let failures = Phrase.commaList(peer.pacemaker.failures)
         let text = "a resource has failed on the new system (\(failures)): fix it, or roll the upgrade back"
-        return [Obstacle(Problem(.pacemakerFailure, text)).final]
+        return [DriverFinding(Problem(.pacemakerFailure, text)).final]
     }
 
     /// Before a hook may reboot `node`: it has not been brought back since it was stopped.
-    func absence(of node: UpgradePlan.Node) -> [Obstacle] {
+    func absence(of node: UpgradePlan.Node) -> [DriverFinding] {
         guard survey[node.name]?[node.base].isActive != false, !isOut(node) else { return [] }
         let text = "runs the cluster stack again: put it into standby and stop the stack, or roll this node back"
-        return [survey[node.name] == nil ? silence(of: node) : Obstacle(.notMoved, node: node.name, text).final]
+        return [survey[node.name] == nil ? silence(of: node) : DriverFinding(.notMoved, node: node.name, text).final]
     }
 
     /// Why the cluster needs the stopped `node` back while that is still unchanged, and can rejoin.
-    func needs(for node: UpgradePlan.Node, expendable: [String]) -> [Obstacle] {
+    func needs(for node: UpgradePlan.Node, expendable: [String]) -> [DriverFinding] {
         // It is no way back once its system is half changed, or if that has never been in service.
         let isIntact =
             progress.visit?.purpose == .rollback
@@ -98,13 +100,13 @@ extension ClusterSnapshot {
         guard isIntact, !isLockedOut(node) else { return [] }
         guard plan.hasPacemaker else {
             let rings = plan.peers(of: node).compactMap { survey[$0.name]?.observed.corosync.value }
-            let loss = Obstacle(Problem(.noQuorum, "no other node reports quorum: bring the missing nodes back"))
+            let loss = DriverFinding(Problem(.noQuorum, "no other node reports quorum: bring the missing nodes back"))
             return rings.contains { $0.quorum?.isQuorate != false } ? [] : [loss]
         }
         guard instances != nil else { return [noDC.lasting(Self.idleTimeout)] }
         let down = missingInstances(expendable: expendable).resources
-        let obstacle = Obstacle(.notMoved, "no node runs \(Phrase.commaList(down)): see `crm_mon -1rf`")
-        return down.isEmpty ? [] : [transition == nil ? obstacle.lasting(Self.recoveryTimeout) : obstacle]
+        let finding = DriverFinding(.notMoved, "no node runs \(Phrase.commaList(down)): see `crm_mon -1rf`")
+        return down.isEmpty ? [] : [transition == nil ? finding.lasting(Self.recoveryTimeout) : finding]
     }
 
     /// The resources that must run again before `node` stops.
@@ -117,7 +119,7 @@ extension ClusterSnapshot {
     }
 
     /// Why the resources have not all moved. Those in `expendable` need not run.
-    func moves(from node: UpgradePlan.Node, expendable: [String], toleratingFailures: Bool) -> [Obstacle] {
+    func moves(from node: UpgradePlan.Node, expendable: [String], toleratingFailures: Bool) -> [DriverFinding] {
         guard let peer = nodesWithDC(besides: node).first else { return [noDC(besides: node)] }
         let now = peer.report.instances
         let left = now.filter { $0.node == node.name }.map(\.resource)
@@ -134,16 +136,18 @@ extension ClusterSnapshot {
         } else {
             return []
         }
-        let obstacle = Obstacle(.notMoved, node: node.name, text)
-        return [stalled(obstacle, under: peer.pacemaker, toleratingFailures: toleratingFailures)]
+        let finding = DriverFinding(.notMoved, node: node.name, text)
+        return [stalled(finding, under: peer.pacemaker, toleratingFailures: toleratingFailures)]
     }
 
     /// Limits the wait for a move that Pacemaker is no longer working on.
-    func stalled(_ obstacle: Obstacle, under pacemaker: PacemakerState, toleratingFailures: Bool = false) -> Obstacle {
-        guard pacemaker.isIdle == true, pacemaker.pending.isEmpty else { return obstacle }
+    func stalled(_ finding: DriverFinding, under pacemaker: PacemakerState, toleratingFailures: Bool = false)
+        -> DriverFinding
+    {
+        guard pacemaker.isIdle == true, pacemaker.pending.isEmpty else { return finding }
         // The gate `leave` saw no failure, so this one is the reason, and Pacemaker has nothing left to try.
         let hasFailed = !toleratingFailures && !pacemaker.failures.isEmpty
-        return obstacle.lasting(hasFailed ? Self.failureTimeout : Self.idleTimeout)
+        return finding.lasting(hasFailed ? Self.failureTimeout : Self.idleTimeout)
     }
 }
 

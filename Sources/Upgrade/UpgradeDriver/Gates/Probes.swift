@@ -8,7 +8,7 @@ extension GateEvaluation {
     /// For how many seconds a hook may fail while a standby or a rollback could end the fault.
     private static let standbyHealthTimeout = 60.0
 
-    func storage() -> [Obstacle] {
+    func storage() -> [DriverFinding] {
         let plan = snapshot.plan
         let excused = snapshot.lockedOut.map(\.name)
         let names = plan.clusterNodes.map(\.name).filter { !excused.contains($0) }
@@ -17,9 +17,9 @@ extension GateEvaluation {
             + storage(on: names.filter { !managed.contains($0) }, withCIB: false)
     }
 
-    private func storage(on names: [String], withCIB: Bool) -> [Obstacle] {
+    private func storage(on names: [String], withCIB: Bool) -> [DriverFinding] {
         guard !names.isEmpty else { return [] }
-        return site.ask(.readStorage(withCIB: withCIB), on: names, for: \.asStorage).obstacles { storage in
+        return site.ask(.readStorage(withCIB: withCIB), on: names, for: \.asStorage).findings { storage in
             var faults = storage.freeMiB.sorted { $0.key < $1.key }.filter { $0.value < Self.requiredMiB }.map {
                 "\($0.key) has \($0.value) MiB free, and needs \(Self.requiredMiB): free some space"
             }
@@ -30,31 +30,31 @@ extension GateEvaluation {
                         + "and if it has disabled disk writes, fix the cause and restart it"
                 )
             }
-            return faults.map { Obstacle(.storage, $0) }
+            return faults.map { DriverFinding(.storage, $0) }
         }
     }
 
     /// The resources that would run nowhere with `node` in standby, according to the DC's scheduler.
-    func takeover(from node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func takeover(from node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         guard let instances = snapshot.instances else { throw snapshot.noDC }
         guard instances.contains(where: { $0.node == node.name && !$0.isFenceDevice }) else { return [] }
         let before = instances.filter { $0.isRunning && !options.expendable.contains($0.resource) }
         let standby = CIBChange(.standby(node: node.name), "on")
         let down = node.stranded(before, now: try site.placement(after: [standby], on: snapshot))
         let state = "no other node would take over \(Phrase.commaList(down))"
-        var obstacle = Obstacle(.notMoved, node: node.name, "\(state): \(before.remedy(forStranded: down))")
-        if before.contains(where: { $0.isPromoted && down.contains($0.resource) }) { obstacle.passingState = state }
-        return down.isEmpty ? [] : [obstacle]
+        var finding = DriverFinding(.notMoved, node: node.name, "\(state): \(before.remedy(forStranded: down))")
+        if before.contains(where: { $0.isPromoted && down.contains($0.resource) }) { finding.passingState = state }
+        return down.isEmpty ? [] : [finding]
     }
 
-    func application(on node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func application(on node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         let isInService = snapshot.progress.nodeInStandby == nil || snapshot.progress.visit?.isInService == true
         guard !isInService else { return ask(.healthy, about: [node]) }
         let isAsked = snapshot.plan.healthyKnowsStandby && !options.accepted.contains(.applicationInStandby)
         return isAsked ? try applicationInStandby() : []
     }
 
-    func applicationInStandby() throws(Obstacle) -> [Obstacle] {
+    func applicationInStandby() throws(DriverFinding) -> [DriverFinding] {
         try askInStandby(.healthy).map { failure in
             var failure = failure
             failure.text += "; if it cannot succeed while a node is in standby, pass --accept healthy-in-standby"
@@ -63,7 +63,7 @@ extension GateEvaluation {
     }
 
     /// For some applications, only the hook can tell whether the replica that takes over is in sync.
-    func applicationInRollback() -> [Obstacle] {
+    func applicationInRollback() -> [DriverFinding] {
         let isLeaving = gate.name == .leave
         guard !isLeaving || mayHandDataOver else { return [] }
         let returned = snapshot.plan.nodes.filter { snapshot.progress.abandoned.map(\.node).contains($0.name) }
@@ -75,7 +75,7 @@ extension GateEvaluation {
     }
 
     /// After a node's return, its replica may need the gate's whole time to catch up.
-    func vetoes(ofRollback failures: [Obstacle]) -> [Obstacle] {
+    func vetoes(ofRollback failures: [DriverFinding]) -> [DriverFinding] {
         failures.map { failure in
             (gate.name == .next ? failure : failure.lasting(Self.standbyHealthTimeout)).offering(
                 .applicationInRollback,
@@ -93,7 +93,7 @@ extension GateEvaluation {
     }
 
     /// Asks `hook` about the nodes that have taken over from the one in standby.
-    func askInStandby(_ hook: Hook) throws(Obstacle) -> [Obstacle] {
+    func askInStandby(_ hook: Hook) throws(DriverFinding) -> [DriverFinding] {
         guard let instances = snapshot.instances else { throw snapshot.noDC }
         let peers = snapshot.plan.pacemakerPeers(of: gate.node)
         let hosts = peers.filter { peer in instances.contains { $0.node == peer.name && $0.isService } }
@@ -102,33 +102,34 @@ extension GateEvaluation {
         return ask(hook, about: hosts.isEmpty ? peers : hosts, standby: standby).map { $0.lasting(timeout) }
     }
 
-    func ask(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String? = nil) -> [Obstacle] {
+    func ask(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String? = nil) -> [DriverFinding] {
         let results = site.consult(hook, about: nodes, standby: standby, timeout: options.timeout)
         return zip(nodes, results).compactMap { node, result in
             switch result {
             case .succeeded: nil
-            case .failed(let text), .running(let text): Obstacle(.hookFailed, node: node.name, text)
+            case .failed(let text), .running(let text): DriverFinding(.hookFailed, node: node.name, text)
             }
         }
     }
 
     /// A check that a new Pacemaker runs with its own tools.
-    func preflight() throws(Obstacle) -> [Obstacle] {
+    func preflight() throws(DriverFinding) -> [DriverFinding] {
         guard let check = current else { throw misplacedCheck }
         let answers = if let examinations { examinations } else { try examine(for: node) }
         examinations = answers
-        return answers.obstacles { verdicts in
+        return answers.findings { verdicts in
             switch verdicts[check] {
             case .passed: return []
             case .failed(let texts), .unknown(let texts):
-                let fault = Obstacle(.preflight, "\(check): " + Secrets.masked(texts.joined(separator: "; "))).final
+                let fault = DriverFinding(.preflight, "\(check): " + Secrets.masked(texts.joined(separator: "; ")))
+                    .final
                 return [check.risk == nil ? fault : fault.offering(Waiver(check, saying: fault.text, on: nil))]
-            case nil: return [Obstacle(.preflight, "\(check): no result; run `ringbridge check` there").final]
+            case nil: return [DriverFinding(.preflight, "\(check): no result; run `ringbridge check` there").final]
             }
         }
     }
 
-    private func examine(for node: UpgradePlan.Node) throws(Obstacle) -> [NodeAnswer<[Check: Verdict]>] {
+    private func examine(for node: UpgradePlan.Node) throws(DriverFinding) -> [NodeAnswer<[Check: Verdict]>] {
         let peers = snapshot.plan.pacemakerPeers(of: node).map(\.name)
         if gate.name == .pointOfNoReturn { return site.ask(.examine(cib: nil), on: peers, for: \.asVerdicts) }
         let probes = snapshot.progress.visit?.probes ?? [:]
@@ -138,31 +139,34 @@ extension GateEvaluation {
     }
 
     /// If the node left standby while it was alone, a returning peer's CIB can replace that change.
-    func leftoverStandby(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+    func leftoverStandby(of node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
         let setting = CIBSetting.standby(node: node.name)
         guard let original = snapshot.progress.original(of: setting) else { return [] }
         guard let dc = snapshot.dc else { throw snapshot.noDC }
         let current = try site.ask(.readSetting(setting), on: dc.name, for: \.asSetting)
         guard current.value == "on", original.value != "on" else { return [] }
-        return [Obstacle(.stepFailed, node: node.name, "is in standby again: repeat the command to end it").final]
+        return [DriverFinding(.stepFailed, node: node.name, "is in standby again: repeat the command to end it").final]
     }
 
     /// Compares the packets that arrive at each node with `stage`.
-    func wire(in stage: UpgradePlan.Stage) -> [Obstacle] {
+    func wire(in stage: UpgradePlan.Stage) -> [DriverFinding] {
         let names = snapshot.plan.clusterNodes.map(\.name)
         let peers = names.count - 1
         let wanted: AgentReply.Protection = stage.isEncrypted ? .currentKey : .plain
         let remedy = "read corosync's log on all nodes"
-        return site.ask(.listen(sources: peers, addresses: stage.addresses), on: names, for: \.asHeard).obstacles {
+        return site.ask(.listen(sources: peers, addresses: stage.addresses), on: names, for: \.asHeard).findings {
             heard in
             let wrong = heard.filter { $0.value != wanted }.map { "\($0.key) (\($0.value.rawValue))" }.sorted()
             guard wrong.isEmpty else {
                 return [
-                    Obstacle(.wire, "packets from \(Phrase.commaList(wrong)) are not \(wanted.rawValue): \(remedy)")
+                    DriverFinding(
+                        .wire,
+                        "packets from \(Phrase.commaList(wrong)) are not \(wanted.rawValue): \(remedy)"
+                    )
                 ]
             }
             let found = stage.addresses.isEmpty ? heard.count : stage.addresses.count { heard[$0] != nil }
-            return found >= peers ? [] : [Obstacle(.wire, "hears \(found) of the \(peers) other nodes: \(remedy)")]
+            return found >= peers ? [] : [DriverFinding(.wire, "hears \(found) of the \(peers) other nodes: \(remedy)")]
         }
     }
 }

@@ -9,7 +9,7 @@ extension GateEvaluation {
     private static let standbyReplicaTimeout = 150.0
 
     /// Checks the state that the agents have written to the CIB.
-    func replicas() throws(Obstacle) -> [Obstacle] {
+    func replicas() throws(DriverFinding) -> [DriverFinding] {
         let departed = snapshot.progress.visit?.departure?.instances.filter { $0.node == leavingNode } ?? []
         let faults = try protectedServices().flatMap { service in
             let hadCopy =
@@ -17,7 +17,7 @@ extension GateEvaluation {
                 ? snapshot.progress.visit?.hasStarted(.standby) == true
                 : departed.contains { [service.resource, service.replicaResource].contains($0.resource) }
             return service.faults(since: baseline(of: service), leaving: leavingNode, hadCopy: hadCopy).map {
-                refusalToPromote($0, service) ?? obstacle(inCIB: $0, of: service)
+                refusalToPromote($0, service) ?? finding(inCIB: $0, of: service)
             }
         }
         guard faults.isEmpty else { return faults }
@@ -26,15 +26,15 @@ extension GateEvaluation {
             let remedy =
                 "a run lifts its ban once it is seen in sync; "
                 + "if only you can verify that, pass \(copy.waiver(of: .caughtUp).option)"
-            var ban = Obstacle(.ban, node: copy.node, "\(state): \(remedy)")
+            var ban = DriverFinding(.ban, node: copy.node, "\(state): \(remedy)")
             ban.passingState = state
             return ban
         }
     }
 
     /// Asks the applications themselves.
-    func replication() throws(Obstacle) -> [Obstacle] {
-        var obstacles: [Obstacle] = []
+    func replication() throws(DriverFinding) -> [DriverFinding] {
+        var findings: [DriverFinding] = []
         for service in try protectedServices() {
             let speaksForItself = service.application.respondents == .everyCopy
             let names = service.respondents.filter { !speaksForItself || $0 != leavingNode }
@@ -52,42 +52,42 @@ extension GateEvaluation {
                     // The copy of a node that has just gone into standby streams until Pacemaker has stopped it.
                     for name in snapshot.progress.withdrawn { value.commitQuorum?.standbys[name.lowercased()] = nil }
                     let faults = service.faults(in: value, from: answer.node, leaving: leavingNode)
-                    obstacles += faults.map { obstacle($0, in: service) }
+                    findings += faults.map { finding($0, in: service) }
                 case .failure(let failure):
                     let lead = ", or rely on the CIB and a healthy hook with"
                     let text = "\(service.resource) cannot be asked about its replicas (\(failure.text)): fix that"
-                    let silence = limited(Obstacle(Problem(.replica, text), node: answer.node))
-                    obstacles.append(silence.offering(.replication, of: service.resource, lead))
+                    let silence = limited(DriverFinding(Problem(.replica, text), node: answer.node))
+                    findings.append(silence.offering(.replication, of: service.resource, lead))
                 }
             }
         }
-        return obstacles + unmanagedDRBD()
+        return findings + unmanagedDRBD()
     }
 
-    private func unmanagedDRBD() -> [Obstacle] {
+    private func unmanagedDRBD() -> [DriverFinding] {
         let planned = snapshot.plan.drbd
         guard !planned.isEmpty else { return [] }
         let answers = site.ask(.readDRBD(isExpected: true), on: Set(planned.values.joined()).sorted(), for: \.asDRBD)
-        let silent = answers.filter { $0.node != leavingNode }.obstacles { _ in [] }
+        let silent = answers.filter { $0.node != leavingNode }.findings { _ in [] }
         guard silent.isEmpty else { return silent.map(limited) }
-        return planned.sorted { $0.key < $1.key }.flatMap { name, nodes -> [Obstacle] in
+        return planned.sorted { $0.key < $1.key }.flatMap { name, nodes -> [DriverFinding] in
             var copies: [String: DRBDResource] = [:]
             for answer in answers { copies[answer.node] = (try? answer.result.get())?[name] }
-            return DRBDResource.faults(of: name, on: nodes.filter { $0 != leavingNode }, copies: copies).map(obstacle)
+            return DRBDResource.faults(of: name, on: nodes.filter { $0 != leavingNode }, copies: copies).map(finding)
         }
     }
 
     /// A start that is bound to fail would also need a cleanup, so the copy stays stopped until it is prepared.
-    func manualSteps() throws(Obstacle) -> [Obstacle] {
+    func manualSteps() throws(DriverFinding) -> [DriverFinding] {
         try liveServices().filter { $0.application.mayNeedOperator($0) }.flatMap { service in
             let stopped = (baseline(of: service)?.nodes ?? []).filter { name in
                 gate.node.map { $0.name == name } != false && !service.copies.contains { $0.node == name }
             }
-            return site.ask(.readManualStep(service), on: stopped, for: \.asManualStep).obstacles { step in
+            return site.ask(.readManualStep(service), on: stopped, for: \.asManualStep).findings { step in
                 guard let step else { return [] }
-                var obstacle = Obstacle(.manualStep, step.reason)
-                obstacle.command = Shell.line(step.command)
-                return [obstacle]
+                var finding = DriverFinding(.manualStep, step.reason)
+                finding.command = Shell.line(step.command)
+                return [finding]
             }
         }
     }
@@ -109,7 +109,7 @@ extension GateEvaluation {
         return baseline
     }
 
-    private func protectedServices() throws(Obstacle) -> [ReplicatedService] {
+    private func protectedServices() throws(DriverFinding) -> [ReplicatedService] {
         // A node without a running copy takes nothing away, and its rollback may be the repair.
         let isHarmless = gate.name != .next && gate.isForRollback
         return try liveServices().filter { service in
@@ -118,7 +118,7 @@ extension GateEvaluation {
         }
     }
 
-    private func liveServices() throws(Obstacle) -> [ReplicatedService] {
+    private func liveServices() throws(DriverFinding) -> [ReplicatedService] {
         if let services { return services }
         guard let dc = snapshot.dc else { throw snapshot.noDC }
         let live = try site.ask(.readServices, on: dc.name, for: \.asServices)
@@ -126,23 +126,23 @@ extension GateEvaluation {
         return live
     }
 
-    private func obstacle(_ fault: ReplicaFault, in service: ReplicatedService) -> Obstacle {
+    private func finding(_ fault: ReplicaFault, in service: ReplicatedService) -> DriverFinding {
         guard gate.name == .retreat, !fault.isCatchingUp, snapshot.transition == nil,
             let primary = snapshot.cutOffPrimary(of: service.resource), fault.node == primary.successor
-        else { return obstacle(fault) }
-        return Obstacle(Problem(.replica, fault.summary), node: fault.node).lasting(CutOffPrimary.timeout)
+        else { return finding(fault) }
+        return DriverFinding(Problem(.replica, fault.summary), node: fault.node).lasting(CutOffPrimary.timeout)
     }
 
     /// An agent rates a replica that has just started as unfit until its next monitor.
-    private func obstacle(inCIB fault: ReplicaFault, of service: ReplicatedService) -> Obstacle {
-        var obstacle = obstacle(fault)
+    private func finding(inCIB fault: ReplicaFault, of service: ReplicatedService) -> DriverFinding {
+        var finding = finding(fault)
         if let node = fault.node, node == snapshot.progress.visit?.node, !fault.isCatchingUp {
-            obstacle.passingState = "the agent of \(service.resource) has yet to confirm the replica on \(node)"
+            finding.passingState = "the agent of \(service.resource) has yet to confirm the replica on \(node)"
         }
-        return obstacle
+        return finding
     }
 
-    private func refusalToPromote(_ fault: ReplicaFault, _ service: ReplicatedService) -> Obstacle? {
+    private func refusalToPromote(_ fault: ReplicaFault, _ service: ReplicatedService) -> DriverFinding? {
         guard gate.name == .retreat, fault.lacksPrimary, snapshot.transition == nil, let failed = gate.node?.name else {
             return nil
         }
@@ -151,27 +151,27 @@ extension GateEvaluation {
         let text =
             "\(fault.summary), because its agent takes the other copies for stale: "
             + "recover \(failed), or give up the writes that they lack with \((waiver ?? Waiver(.primaryRuns)).option)"
-        return limited(Obstacle(Problem(.replica, text)))
+        return limited(DriverFinding(Problem(.replica, text)))
     }
 
-    private func obstacle(_ fault: ReplicaFault) -> Obstacle {
-        var obstacle = Obstacle(Problem(.replica, fault.text), node: fault.node)
-        obstacle.passingState = fault.summary
-        obstacle.progress = fault.isCatchingUp ? fault.summary : nil
+    private func finding(_ fault: ReplicaFault) -> DriverFinding {
+        var finding = DriverFinding(Problem(.replica, fault.text), node: fault.node)
+        finding.passingState = fault.summary
+        finding.progress = fault.isCatchingUp ? fault.summary : nil
         if gate.name == .retreat, fault.blocksCommits, snapshot.transition == nil {
-            return obstacle.lasting(ClusterSnapshot.recoveryTimeout)
+            return finding.lasting(ClusterSnapshot.recoveryTimeout)
         }
-        return gate.name == .retreat && fault.isCatchingUp ? obstacle : limited(obstacle)
+        return gate.name == .retreat && fault.isCatchingUp ? finding : limited(finding)
     }
 
-    private func limited(_ obstacle: Obstacle) -> Obstacle {
-        snapshot.progress.nodeInStandby == nil ? obstacle : obstacle.lasting(Self.standbyReplicaTimeout)
+    private func limited(_ finding: DriverFinding) -> DriverFinding {
+        snapshot.progress.nodeInStandby == nil ? finding : finding.lasting(Self.standbyReplicaTimeout)
     }
 }
 
 extension ClusterSnapshot {
     /// Why the primaries that were banned from `node` have not all been promoted elsewhere.
-    func pendingSwitchovers(from node: UpgradePlan.Node) -> [Obstacle] {
+    func pendingSwitchovers(from node: UpgradePlan.Node) -> [DriverFinding] {
         guard let peer = nodesWithDC(besides: node).first else { return [noDC] }
         let evicted = plan.switchable(on: node).filter { plan.eviction(of: $0, from: node.name) != nil }
         let before = progress.visit == nil ? progress.baseline : progress.visit?.departure?.instances
@@ -182,20 +182,24 @@ extension ClusterSnapshot {
             return hadPrimary == true && !hasMoved
         }
         let state = "no replica has taken over \(Phrase.commaList(pending))"
-        var obstacle = Obstacle(.notMoved, node: node.name, "\(state): read the agent's log, and repair the replica")
-        obstacle.passingState = state
+        var finding = DriverFinding(
+            .notMoved,
+            node: node.name,
+            "\(state): read the agent's log, and repair the replica"
+        )
+        finding.passingState = state
         let goesBack = progress.visit?.purpose == .rollback || progress.isRetreating
-        return pending.isEmpty ? [] : [stalled(obstacle, under: peer.pacemaker, toleratingFailures: goesBack)]
+        return pending.isEmpty ? [] : [stalled(finding, under: peer.pacemaker, toleratingFailures: goesBack)]
     }
 
     /// Why the primaries, or else the plain resources, are not where they were at `plan`.
-    func strays(primaries: Bool) -> [Obstacle] {
+    func strays(primaries: Bool) -> [DriverFinding] {
         guard let peer = nodesWithDC().first else { return [noDC] }
         let running = Set(peer.report.instances)
         return (plan.homes ?? []).filter { $0.isClone == primaries && !running.contains($0) }.map {
             let remedy = "see `crm_simulate --live-check --show-scores`, or pass --accept failback"
             return stalled(
-                Obstacle(.notMoved, "\($0.resource) is not back on \($0.node): \(remedy)"),
+                DriverFinding(.notMoved, "\($0.resource) is not back on \($0.node): \(remedy)"),
                 under: peer.pacemaker
             )
         }

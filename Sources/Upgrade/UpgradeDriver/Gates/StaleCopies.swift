@@ -6,7 +6,7 @@ import UpgradeModel
 extension ClusterSnapshot {
     /// Why `node` must stay in standby. Its copy has missed the writes since it stopped, but keeps its promotion score,
     /// so Pacemaker would promote it if there is no primary.
-    func missingPrimaries(for node: UpgradePlan.Node, clock: (Double) -> String) -> [Obstacle] {
+    func missingPrimaries(for node: UpgradePlan.Node, clock: (Double) -> String) -> [DriverFinding] {
         guard instances != nil else { return [noDC] }
         return plan.singlePrimaries(for: node).compactMap { service in
             guard isHeldBack(node, from: service), answeringPrimaries(of: service.resource, orOn: node).isEmpty,
@@ -20,12 +20,12 @@ extension ClusterSnapshot {
                 "\(service.resource) has no primary, and the copy on \(node.name) may lack \(writes): "
                 + recovery
             let copy = ReturningCopy(resource: service.resource, node: node.name)
-            let obstacle = Obstacle(Problem(.replica, text), node: node.name).offering(
+            let finding = DriverFinding(Problem(.replica, text), node: node.name).offering(
                 .primaryRuns,
                 of: copy.name,
                 ", or give those writes up with"
             )
-            return progress.isRetreating && transition == nil ? obstacle.lasting(Self.recoveryTimeout) : obstacle
+            return progress.isRetreating && transition == nil ? finding.lasting(Self.recoveryTimeout) : finding
         }
     }
 
@@ -40,14 +40,14 @@ extension ClusterSnapshot {
     }
 
     /// The copies on the visited node that might not survive their start.
-    func endangeredCopies() -> [Obstacle] {
+    func endangeredCopies() -> [DriverFinding] {
         guard let node = progress.visit.flatMap({ plan[$0.node] }) else { return [] }
         guard instances != nil else { return [noDC] }
         return plan.fragileCopies(on: node).filter { wouldFollowUpdate($0.resource) }.map { service in
             let text =
                 "its copy of \(service.resource) stays stopped, because a newer primary might replace it with data "
                 + "that it cannot read"
-            return Obstacle(Problem(.replica, text), node: node.name).final.offering(
+            return DriverFinding(Problem(.replica, text), node: node.name).final.offering(
                 .follow,
                 of: service.resource,
                 ": if that cannot happen, pass"

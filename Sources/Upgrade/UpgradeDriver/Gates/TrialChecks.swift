@@ -61,22 +61,22 @@ extension ClusterSnapshot {
         return error.contains(reason) ? error : "\(reason); \(error)"
     }
 
-    /// Adds the causes of the failures that `obstacle` lists.
-    func explaining(_ obstacle: Obstacle) -> Obstacle {
-        guard obstacle.isOf(problem: .pacemakerFailure) else { return obstacle }
-        var obstacle = obstacle
+    /// Adds the causes of the failures that `finding` lists.
+    func explaining(_ finding: DriverFinding) -> DriverFinding {
+        guard finding.isOf(problem: .pacemakerFailure) else { return finding }
+        var finding = finding
         for failure in nodesWithDC().first?.pacemaker.failures ?? [] {
             guard let cause = cause(ofFailure: failure) else { continue }
-            obstacle.text.replace(failure, with: "\(failure) [\(cause)]", maxReplacements: 1)
+            finding.text.replace(failure, with: "\(failure) [\(cause)]", maxReplacements: 1)
         }
-        return obstacle
+        return finding
     }
 
     /// What calls for a retreat.
-    var harm: [Obstacle] { lostNodes + failuresOnUpdatedNodes }
+    var harm: [DriverFinding] { lostNodes + failuresOnUpdatedNodes }
 
     /// The same while a hook changes the visited node, which is no refuge then.
-    var harmDuringHook: [Obstacle] {
+    var harmDuringHook: [DriverFinding] {
         guard progress.absentNode != nil else { return harm }
         guard !onlineNodes.isSubset(of: progress.updated) else { return [] }
         return ClusterSnapshot(plan: plan, progress: progress.withoutVisit, survey: survey).harm
@@ -84,54 +84,54 @@ extension ClusterSnapshot {
 
     /// The updated nodes that have been lost, and that no retreat has dealt with. A node that the driver has stopped is
     /// brought back first, because the cluster needs it all the more.
-    var lostNodes: [Obstacle] {
-        lossReports.filter { obstacle in
-            guard let name = obstacle.node, progress.absentNode ?? name == name else { return false }
+    var lostNodes: [DriverFinding] {
+        lossReports.filter { finding in
+            guard let name = finding.node, progress.absentNode ?? name == name else { return false }
             return !progress.withdrawn.contains(name) && !progress.retreatingFrom.contains(name)
         }
     }
 
-    var lossReports: [Obstacle] {
+    var lossReports: [DriverFinding] {
         survey.losses.sorted { $0.key < $1.key }.map { name, text in
-            var obstacle = Obstacle(.nodeLost, node: name, text)
-            obstacle.check = .lostNode
-            obstacle.callsForRetreat = true
-            return obstacle
+            var finding = DriverFinding(.nodeLost, node: name, text)
+            finding.check = .lostNode
+            finding.callsForRetreat = true
+            return finding
         }
     }
 
     /// An earlier gate saw none, so they are new.
-    private var failuresOnUpdatedNodes: [Obstacle] {
+    private var failuresOnUpdatedNodes: [DriverFinding] {
         var failures = failedActions
         if progress.nodeInStandby == nil {
             // The probe of a copy that has crashed fails with any version, and Pacemaker recovers the copy.
             let replicated = Set(plan.replicated.map(\.resource))
             failures.removeAll { replicated.contains($0.resource) && $0.key.hasSuffix("_monitor_0") }
         }
-        let obstacles = failures.map { failure in
+        let findings = failures.map { failure in
             let cause = self.cause(ofFailure: "\(failure.key) on \(failure.node)").map { ": \($0)" } ?? ""
             let text =
                 "\(failure.resource) has failed on the new system (\(failure.key)\(cause)): read its agent's log there"
-            var obstacle = Obstacle(Problem(.pacemakerFailure, text), node: host(of: failure.node))
-            obstacle.check = .servicesSurvive
-            return blamingUpdate(obstacle)
+            var finding = DriverFinding(Problem(.pacemakerFailure, text), node: host(of: failure.node))
+            finding.check = .servicesSurvive
+            return blamingUpdate(finding)
         }.filter(\.callsForRetreat)
-        let refuges = onlineNodes.subtracting(obstacles.compactMap(\.node))
-        return refuges.isEmpty && progress.nodeInStandby == nil ? [] : obstacles
+        let refuges = onlineNodes.subtracting(findings.compactMap(\.node))
+        return refuges.isEmpty && progress.nodeInStandby == nil ? [] : findings
     }
 
-    /// Marks `obstacle` if its node has the update, and the visited node is in a state to retreat from that.
-    func blamingUpdate(_ obstacle: Obstacle) -> Obstacle {
-        guard let name = obstacle.node, progress.updated.contains(name), onlineNodes.contains(name),
+    /// Marks `finding` if its node has the update, and the visited node is in a state to retreat from that.
+    func blamingUpdate(_ finding: DriverFinding) -> DriverFinding {
+        guard let name = finding.node, progress.updated.contains(name), onlineNodes.contains(name),
             !progress.retreatingFrom.contains(name)
-        else { return obstacle }
+        else { return finding }
         if let visit = progress.visit {
             let isMember = [.online, .standby].contains(plan[visit.node].flatMap(state))
-            guard isMember, !visit.hasStarted(.stop) || visit.hasDone(.online) else { return obstacle }
+            guard isMember, !visit.hasStarted(.stop) || visit.hasDone(.online) else { return finding }
         }
-        var obstacle = obstacle
-        obstacle.callsForRetreat = true
-        return obstacle
+        var finding = finding
+        finding.callsForRetreat = true
+        return finding
     }
 
     /// Whether `resource` has lost its primary, and no successor has taken a write.
@@ -153,14 +153,14 @@ extension ClusterSnapshot {
     }
 
     /// Promotion scores do not show that a copy has the writes that it has just missed.
-    func unverifiableCopies() -> [Obstacle] {
+    func unverifiableCopies() -> [DriverFinding] {
         guard let visit = progress.visit, visit.hasStarted(.standby), let node = plan[visit.node] else { return [] }
         let unverifiable = plan.singlePrimaries(for: node).filter { $0.kind.application.respondents == .nobody }
         return unverifiable.filter { !primaries(of: $0.resource).contains(node.name) }.map { service in
             let text =
                 "Ringbridge cannot tell whether its copy of \(service.resource) has caught up"
             let copy = ReturningCopy(resource: service.resource, node: node.name)
-            return Obstacle(Problem(.replica, text), node: node.name).final.offering(
+            return DriverFinding(Problem(.replica, text), node: node.name).final.offering(
                 .caughtUp,
                 of: copy.name,
                 ": verify that, then pass"
@@ -168,13 +168,13 @@ extension ClusterSnapshot {
         }
     }
 
-    func unrecoveredServices(expendable: [String]) -> [Obstacle] {
+    func unrecoveredServices(expendable: [String]) -> [DriverFinding] {
         guard instances != nil else { return [noDC] }
         let down = missingInstances(excluding: progress.withdrawn, expendable: expendable).resources
         guard !down.isEmpty else {
-            return transition == nil ? [] : [Obstacle(Problem(.pacemakerBusy, "Pacemaker has actions pending"))]
+            return transition == nil ? [] : [DriverFinding(Problem(.pacemakerBusy, "Pacemaker has actions pending"))]
         }
-        let obstacle = Obstacle(.notMoved, "no node has taken over \(Phrase.commaList(down))")
-        return [progress.isRetreating && transition == nil ? obstacle.lasting(Self.recoveryTimeout) : obstacle]
+        let finding = DriverFinding(.notMoved, "no node has taken over \(Phrase.commaList(down))")
+        return [progress.isRetreating && transition == nil ? finding.lasting(Self.recoveryTimeout) : finding]
     }
 }

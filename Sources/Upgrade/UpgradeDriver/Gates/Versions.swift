@@ -46,15 +46,15 @@ extension ClusterSnapshot {
     }
 
     /// Why the stop of `node` might lock it out.
-    func lockout(of node: UpgradePlan.Node, remedy: String) -> [Obstacle] {
+    func lockout(of node: UpgradePlan.Node, remedy: String) -> [DriverFinding] {
         let silent = silence(among: plan.clusterNodes)
         guard silent.isEmpty, isLastOldNode(node) else { return silent }
         let text = "is the last node with the old Pacemaker, and could not rejoin: \(remedy)"
-        return [Obstacle(.pointOfNoReturn, node: node.name, text).final]
+        return [DriverFinding(.pointOfNoReturn, node: node.name, text).final]
     }
 
     /// Why it is unknown whether the point of no return has passed.
-    func unknownDC(besides node: UpgradePlan.Node) -> [Obstacle] {
+    func unknownDC(besides node: UpgradePlan.Node) -> [DriverFinding] {
         guard activity(on: node).isEmpty else { return activity(on: node) }
         guard let dc else {
             // A node that does not answer might be a newer DC.
@@ -65,7 +65,7 @@ extension ClusterSnapshot {
         }
         guard let report = survey[dc.name] else { return [silence(of: dc)] }
         let problem = Problem(.unknown, "Pacemaker's feature set is unknown: run `pacemakerd --features` there")
-        return report.system.featureSet == nil ? [Obstacle(problem, node: dc.name)] : []
+        return report.system.featureSet == nil ? [DriverFinding(problem, node: dc.name)] : []
     }
 
     private func isDCNewer(than system: NodeReport.System?) -> Bool {

@@ -13,7 +13,7 @@ package enum AgentReply: Codable, Sendable {
     }
 
     case done
-    case failure(Obstacle)
+    case failure(DriverFinding)
     case report(NodeReport)
     case cman(CmanReport)
     case bridge(BridgeReport)

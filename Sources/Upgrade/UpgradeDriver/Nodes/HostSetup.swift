@@ -21,7 +21,7 @@ package struct HostSetup: Codable, Sendable, Equatable {
     package var certificates: Certificates?
     /// The watchdog device that sbd would open; nil if it does not exist.
     package var watchdog: String?
-    /// The lines of dlm.conf, without comments and spaces; nil in a plan of release ccf11bb.
+    /// The lines of dlm.conf, without comments and spaces; nil in a plan of release 0.3.0.
     package var dlmOptions: [String]?
 
     package init() {}

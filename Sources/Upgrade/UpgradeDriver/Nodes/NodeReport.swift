@@ -114,7 +114,7 @@ package struct NodeReport: Codable, Sendable {
     package var links: [Int: [UInt32]] = [:]
     package var relay: Relay?
     /// The problems that `ringbridge status` reports for the relay and the guard.
-    package var relayProblems: [Obstacle] = []
+    package var relayProblems: [DriverFinding] = []
     /// Whether a step is still running there, perhaps for a driver that is gone.
     package var isBusy = false
     /// The host and directory of the plan that has locked the node.
@@ -141,7 +141,7 @@ package struct ClusterSurvey: Sendable {
     /// In a move from cman, the old nodes and the bridges.
     var cman: [String: CmanReport] = [:]
     var bridges: [String: BridgeReport] = [:]
-    var silentBridges: [String: Obstacle] = [:]
+    var silentBridges: [String: DriverFinding] = [:]
     /// The nodes that cannot have a Pacemaker yet.
     var oldNodes: Set<String> = []
     /// The ports of the services that run.
@@ -151,7 +151,7 @@ package struct ClusterSurvey: Sendable {
     /// Whether the other nodes were left out.
     var asksOnlyOldNodes = false
     /// Why the other nodes gave none.
-    package var failures: [String: Obstacle] = [:]
+    package var failures: [String: DriverFinding] = [:]
 
     package init() {}
 

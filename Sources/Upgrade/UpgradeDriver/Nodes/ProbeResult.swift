@@ -32,7 +32,7 @@ package struct ProbeResult: Codable, Sendable, Equatable {
     /// Whether the agent's file or the unit exists. Some agents answer "not installed" only for lack of a cluster.
     var isInstalled: Bool
 
-    // The journal of release ccf11bb has none of the rest.
+    // The journal of release 0.3.0 has none of the rest.
 
     /// The agent's exit reason.
     package var reason: String?

@@ -83,16 +83,16 @@ package protocol PlanRecord: Codable, Sendable {
 /// One node's answer, or why there is none.
 package struct NodeAnswer<Value> {
     package var node: String
-    package var result: Result<Value, Obstacle>
+    package var result: Result<Value, DriverFinding>
 }
 
 extension Array {
     /// The missing answers, and whatever `examine` finds in the others.
-    func obstacles<Value>(_ examine: (Value) -> [Obstacle]) -> [Obstacle] where Element == NodeAnswer<Value> {
+    func findings<Value>(_ examine: (Value) -> [DriverFinding]) -> [DriverFinding] where Element == NodeAnswer<Value> {
         flatMap { answer in
             switch answer.result {
             case .success(let value): examine(value).map { $0.on(answer.node) }
-            case .failure(let obstacle): [obstacle]
+            case .failure(let finding): [finding]
             }
         }
     }
@@ -123,15 +123,16 @@ extension UpgradeSite {
         answers(to: .query(query), from: nodes, value)
     }
 
-    package func ask<Value>(_ query: NodeQuery, on node: String, for value: (AgentReply) -> Value?) throws(Obstacle)
+    package func ask<Value>(_ query: NodeQuery, on node: String, for value: (AgentReply) -> Value?)
+        throws(DriverFinding)
         -> Value
     {
         try ask(query, on: [node], for: value)[0].result.get()
     }
 
     /// Returns why not every node has confirmed the change.
-    func make(_ change: NodeChange, on nodes: [String]) -> [Obstacle] {
-        answers(to: .change(change), from: nodes, \.asDone).obstacles { _ in [] }
+    func make(_ change: NodeChange, on nodes: [String]) -> [DriverFinding] {
+        answers(to: .change(change), from: nodes, \.asDone).findings { _ in [] }
     }
 
     /// Asks every node of `plan` for its report.
@@ -151,7 +152,7 @@ extension UpgradeSite {
                         report.observed.pacemaker = .running(pacemaker)
                     }
                     survey.reports[answer.node] = report
-                case .failure(let obstacle): survey.failures[answer.node] = obstacle
+                case .failure(let finding): survey.failures[answer.node] = finding
                 }
             }
         }
@@ -167,13 +168,13 @@ extension UpgradeSite {
     {
         let replies = exchange(request, with: nodes)
         return nodes.map { node in
-            if case .failure(var obstacle) = replies[node] {
-                obstacle.text = Secrets.masked(obstacle.text)
-                return NodeAnswer(node: node, result: .failure(obstacle.on(node).notingMissingProgram))
+            if case .failure(var finding) = replies[node] {
+                finding.text = Secrets.masked(finding.text)
+                return NodeAnswer(node: node, result: .failure(finding.on(node).notingMissingProgram))
             }
             if let answer = replies[node].flatMap(value) { return NodeAnswer(node: node, result: .success(answer)) }
             let text = "its reply is empty or does not answer the request: check that it runs this build of Ringbridge"
-            return NodeAnswer(node: node, result: .failure(Obstacle(.stepFailed, node: node, text)))
+            return NodeAnswer(node: node, result: .failure(DriverFinding(.stepFailed, node: node, text)))
         }
     }
 }

@@ -37,7 +37,7 @@ extension PacemakerMethod {
     }
 
     /// For the end of a run, and for `status`.
-    var remainingBans: [Obstacle] {
+    var remainingBans: [DriverFinding] {
         progress.returningCopies.map { copy in
             let remedy =
                 progress.hasEnded
@@ -45,7 +45,7 @@ extension PacemakerMethod {
                 : "resume the run, and if the primary is lost for good, give its last writes up with "
                     + copy.waiver(of: .primaryRuns).option
             let text = "\(copy.resource) cannot fail over to it, because its copy has not been seen in sync: \(remedy)"
-            return Obstacle(.ban, node: copy.node, text)
+            return DriverFinding(.ban, node: copy.node, text)
         }
     }
 

@@ -108,8 +108,8 @@ extension PacemakerMethod {
                 outcome.remedy = "Deal with the above, then run \(command)."
             }
         }
-        for (index, obstacle) in outcome.seen.enumerated() where obstacle.isOf(.nodeLost) {
-            if let loss = obstacle.node.flatMap({ progress.losses.open[$0] }) {
+        for (index, finding) in outcome.seen.enumerated() where finding.isOf(.nodeLost) {
+            if let loss = finding.node.flatMap({ progress.losses.open[$0] }) {
                 outcome.seen[index].text = text(of: loss)
             }
         }
@@ -148,28 +148,28 @@ extension PacemakerMethod {
 
 extension ClusterSnapshot {
     /// Whether a tool gave no answer while its node was being lost.
-    fileprivate func isExplainedByLoss(_ obstacle: Obstacle) -> Bool {
-        guard obstacle.isOf(problem: .unknown), let node = obstacle.node else { return false }
+    fileprivate func isExplainedByLoss(_ finding: DriverFinding) -> Bool {
+        guard finding.isOf(problem: .unknown), let node = finding.node else { return false }
         return survey.losses[node] != nil && survey[node]?.observed.pacemaker.reason == nil
     }
 
     /// A fenced node often boots without its cluster stack, and may have the only current copy.
-    fileprivate var stoppedStacksOfLostNodes: [Obstacle] {
+    fileprivate var stoppedStacksOfLostNodes: [DriverFinding] {
         health().filter {
             $0.isOf(problem: .corosyncStopped, .pacemakerStopped) && $0.node.flatMap { survey.losses[$0] } != nil
         }
     }
 
     /// Replaces the remedy for a node or a daemon that is back.
-    fileprivate func updating(_ obstacle: Obstacle) -> Obstacle {
-        guard obstacle.isOf(problem: .corosyncStopped, .pacemakerStopped, .nodeMissing, .noQuorum),
-            [.clusterHealthy, .clusterRecovered, .othersHealthy].contains(obstacle.check),
-            obstacle.node.flatMap({ survey[$0]?.observed.corosync.value }) != nil,
-            !health().contains(where: { $0.kind == obstacle.kind || $0.isMissingAnswer })
-        else { return obstacle }
-        var past = obstacle
+    fileprivate func updating(_ finding: DriverFinding) -> DriverFinding {
+        guard finding.isOf(problem: .corosyncStopped, .pacemakerStopped, .nodeMissing, .noQuorum),
+            [.clusterHealthy, .clusterRecovered, .othersHealthy].contains(finding.check),
+            finding.node.flatMap({ survey[$0]?.observed.corosync.value }) != nil,
+            !health().contains(where: { $0.kind == finding.kind || $0.isMissingAnswer })
+        else { return finding }
+        var past = finding
         past.text =
-            obstacle.isOf(problem: .corosyncStopped, .pacemakerStopped)
+            finding.isOf(problem: .corosyncStopped, .pacemakerStopped)
             ? "its cluster stack had stopped, and runs again" : "the ring had lost a node, and is whole again"
         return past
     }

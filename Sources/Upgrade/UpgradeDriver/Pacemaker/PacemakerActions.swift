@@ -104,7 +104,7 @@ extension PacemakerMethod {
                 throw driver.failure(
                     at: nil,
                     step.node,
-                    [Obstacle(.stepFailed, "the journal lacks the definition of \(node)")]
+                    [DriverFinding(.stepFailed, "the journal lacks the definition of \(node)")]
                 )
             }
             try driver.send(.renumber(node: node, id: id, definition: definition), to: [cibNode()])

@@ -59,7 +59,7 @@ extension PacemakerMethod: MethodAdvice {
 
     // MARK: Failures
 
-    func adviceForLostNode(among obstacles: [Obstacle], on snapshot: ClusterSnapshot?) -> String? {
+    func adviceForLostNode(among findings: [DriverFinding], on snapshot: ClusterSnapshot?) -> String? {
         // A step that has failed comes without a survey.
         (snapshot ?? (options.fences ? driver.lastOpening?.snapshot : nil))?.lostPeerAdvice
     }

@@ -92,8 +92,8 @@ final class PacemakerMethod: MethodProcedure {
         }
         guard wasSettled, let old = rings.first, let new = rings.last, old != new else { return }
         let change = "the ring \(old ?? "?") was replaced by \(new ?? "?") during the reload"
-        let obstacle = Obstacle(.ringChanged, "\(change): read corosync's log before you continue")
-        throw driver.failure(at: .wire, nil, [obstacle])
+        let finding = DriverFinding(.ringChanged, "\(change): read corosync's log before you continue")
+        throw driver.failure(at: .wire, nil, [finding])
     }
 
     // MARK: The end

@@ -11,7 +11,7 @@ extension PacemakerMethod: MethodObservation {
         snapshot.addObservations(to: &entry)
     }
 
-    func problems(in snapshot: ClusterSnapshot, isRunning: Bool) -> [Obstacle] {
+    func problems(in snapshot: ClusterSnapshot, isRunning: Bool) -> [DriverFinding] {
         let away = procedure.currentVisit?.node
         let isBack = progress.visit?.hasDone(.online) == true
         var problems = snapshot.health(excusing: isBack ? nil : away ?? lockedOutNode(in: snapshot))
@@ -20,15 +20,15 @@ extension PacemakerMethod: MethodObservation {
             let gate =
                 away.map { procedure.visit($0, .upgrade).gate(.leave, checks) }
                 ?? GateDefinition(name: .next, checks: checks, subject: .cluster)
-            problems = GateEvaluation(gate, on: snapshot, site: site, options: options).obstacles(to: checks)
+            problems = GateEvaluation(gate, on: snapshot, site: site, options: options).findings(of: checks)
         }
         // The driver's own standby has stopped these copies.
         problems.removeAll { $0.isOf(problem: .replica) && $0.node.map(progress.withdrawn.contains) == true }
         // Those of the services are among the outages.
-        problems += snapshot.survey.ports.filter { $0.address.node != nil || $0.answer == nil }.compactMap(\.obstacle)
+        problems += snapshot.survey.ports.filter { $0.address.node != nil || $0.answer == nil }.compactMap(\.finding)
         problems += progress.withdrawn.sorted().map { name in
             let cause = snapshot.survey.losses[name] == nil ? "a service has failed there" : "of its loss"
-            return Obstacle(.stepFailed, node: name, "is in standby, because \(cause); `apply` ends that")
+            return DriverFinding(.stepFailed, node: name, "is in standby, because \(cause); `apply` ends that")
         }
         return snapshot.lossReports + problems + (isRunning ? [] : leftoverBans(on: snapshot) + remainingBans)
     }
@@ -57,7 +57,7 @@ extension PacemakerMethod: MethodObservation {
     }
 
     /// The constraints of the journal, unless the CIB shows that they are gone.
-    private func leftoverBans(on snapshot: ClusterSnapshot) -> [Obstacle] {
+    private func leftoverBans(on snapshot: ClusterSnapshot) -> [DriverFinding] {
         progress.constraints.compactMap { setting in
             let found = try? site.ask(.readSetting(setting), on: snapshot.cibNode(besides: nil), for: \.asSetting)
             guard found == nil || found?.value != nil, let id = setting.constraintID else { return nil }
@@ -65,10 +65,10 @@ extension PacemakerMethod: MethodObservation {
             let end = found?.value.flatMap { $0.hasPrefix(CIBChange.expiryPrefix) ? " \($0)" : nil } ?? ""
             if let visit = progress.visit, setting.bannedNode == visit.node, visit.hasStarted(.recall) {
                 let text = "the constraint \(id) protects its copy, which therefore cannot take over: leave it in place"
-                return Obstacle(.ban, node: visit.node, text)
+                return DriverFinding(.ban, node: visit.node, text)
             }
             let effect = setting.bannedNode == nil ? "draws services to that node" : "can prevent a failover\(end)"
-            return Obstacle(.ban, "the constraint \(id) \(state) in the CIB, and \(effect): resume the run")
+            return DriverFinding(.ban, "the constraint \(id) \(state) in the CIB, and \(effect): resume the run")
         }
     }
 

@@ -17,7 +17,7 @@ extension PacemakerMethod: MethodSupervision {
         return try tendReturningCopies(on: snapshot)
     }
 
-    func harm(in snapshot: ClusterSnapshot) -> [Obstacle] { hasSeenHealth ? snapshot.harm : snapshot.lostNodes }
+    func harm(in snapshot: ClusterSnapshot) -> [DriverFinding] { hasSeenHealth ? snapshot.harm : snapshot.lostNodes }
 
     func respond(to failure: DriverOutcome, in step: Step, undoing: Bool) throws -> DriverOutcome {
         if step.retreats, failure.seen.contains(where: \.callsForRetreat) { return try retreat(after: failure) }

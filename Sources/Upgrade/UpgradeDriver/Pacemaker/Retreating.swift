@@ -112,7 +112,7 @@ extension PacemakerMethod {
     }
 
     /// Returns the harm that the services meet on the nodes that they go to.
-    private func withdraw() throws -> [Obstacle] {
+    private func withdraw() throws -> [DriverFinding] {
         do { try driver.run(procedure.withdrawal) } catch let outcome as DriverOutcome
             where outcome.seen.contains(where: \.callsForRetreat)
         {
@@ -156,10 +156,10 @@ extension PacemakerMethod {
         plan.method == .rolling ? ["To end the run as it is, run `ringbridge upgrade finish`."] : []
     }
 
-    /// Returns whether any of `obstacles` calls for one.
+    /// Returns whether any of `findings` calls for one.
     @discardableResult
-    private func beginRetreat(from obstacles: [Obstacle]) throws -> Bool {
-        let causes = obstacles.filter { $0.callsForRetreat && $0.node.map(progress.retreatingFrom.contains) != true }
+    private func beginRetreat(from findings: [DriverFinding]) throws -> Bool {
+        let causes = findings.filter { $0.callsForRetreat && $0.node.map(progress.retreatingFrom.contains) != true }
         guard let first = causes.first else { return false }
         var entry = JournalEntry(time: site.now, step: .retreat, state: .started)
         entry.suspects = Set(causes.compactMap(\.node)).sorted()

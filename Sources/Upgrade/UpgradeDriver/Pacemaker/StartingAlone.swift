@@ -103,13 +103,13 @@ extension ClusterSnapshot {
     }
 
     /// A node that ssh does not reach may still run the services.
-    func signsOfPeer(of node: UpgradePlan.Node) -> [Obstacle] {
-        obstacles(on: [node]) { _, report in
+    func signsOfPeer(of node: UpgradePlan.Node) -> [DriverFinding] {
+        findings(on: [node]) { _, report in
             guard let ring = report.observed.corosync.value, !ring.isGathering else {
-                return [Obstacle(.notJoined, "corosync has no ring: read `journalctl -u corosync` there")]
+                return [DriverFinding(.notJoined, "corosync has no ring: read `journalctl -u corosync` there")]
             }
             guard ring.members.count > 1 || lostPeer == nil else { return [] }
-            return [Obstacle(.stepFailed, "the other node is alive: omit --fence or --confirm-fenced").final]
+            return [DriverFinding(.stepFailed, "the other node is alive: omit --fence or --confirm-fenced").final]
         }
     }
 }

@@ -39,7 +39,7 @@ extension UpgradePlan {
     }
 
     /// Why the cluster is not healthy and idle.
-    package func faults(in survey: ClusterSurvey) -> [Obstacle] {
+    package func faults(in survey: ClusterSurvey) -> [DriverFinding] {
         let snapshot = snapshot(of: survey)
         return snapshot.health() + snapshot.units()
     }

@@ -77,7 +77,7 @@ package struct JournalEntry: Codable, Sendable {
     var reboots: Bool?
     /// With a hook: what it wants the administrator to know.
     var warnings: [String]?
-    /// With `end`, from release 159edb5: for how many seconds services may have been down while they moved back.
+    /// With `end`, from release 0.1.0: for how many seconds services may have been down while they moved back.
     var failback: Double?
     /// With `start-corosync` and `end`: the system with which the node has returned.
     var system: NodeReport.System?

@@ -14,7 +14,7 @@ package struct UpgradeProgress: Sendable {
     private var endedDownloads = 0
     /// The steps that were done, in order.
     private(set) var history: [JournalEntry] = []
-    /// Each node after its latest visit. Release 159edb5 did not record it.
+    /// Each node after its latest visit. Release 0.1.0 did not record it.
     private(set) var newSystems: [String: NodeReport.System] = [:]
     /// Each node before the first visit.
     private(set) var originals: [String: Departure] = [:]

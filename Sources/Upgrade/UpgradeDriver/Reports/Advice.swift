@@ -3,7 +3,12 @@ import Reporting
 /// The words with which a run ends.
 extension Driver {
     /// `snapshot` shows whether a rollback is still possible. Without it, the journal does.
-    func failure(at gate: Gate?, _ node: UpgradePlan.Node?, _ seen: [Obstacle], on snapshot: ClusterSnapshot? = nil)
+    func failure(
+        at gate: Gate?,
+        _ node: UpgradePlan.Node?,
+        _ seen: [DriverFinding],
+        on snapshot: ClusterSnapshot? = nil
+    )
         -> DriverOutcome
     {
         let summary = gate.map { "The gate `\($0.rawValue)`, \($0.purpose), has failed" } ?? "A step has failed"
@@ -98,12 +103,12 @@ extension DriverOutcome {
         return outcome
     }
 
-    static func needsOperator(_ obstacles: [Obstacle]) -> DriverOutcome {
-        let commands = obstacles.map { Command(node: $0.node ?? "", command: $0.command ?? "") }
+    static func needsOperator(_ findings: [DriverFinding]) -> DriverOutcome {
+        let commands = findings.map { Command(node: $0.node ?? "", command: $0.command ?? "") }
         let lines = commands.flatMap { ["As root on \($0.node):", "    \($0.command)"] } + ["Then repeat the command."]
         let summary = "A replica stays stopped until you have prepared it:"
-        var outcome = held(.application, summary, node: obstacles.first?.node, remedy: lines.joined(separator: "\n"))
-        outcome.seen = obstacles
+        var outcome = held(.application, summary, node: findings.first?.node, remedy: lines.joined(separator: "\n"))
+        outcome.seen = findings
         outcome.commands = commands
         return outcome
     }
@@ -111,7 +116,7 @@ extension DriverOutcome {
     static func irreversible(_ summary: String) -> DriverOutcome {
         var outcome = DriverOutcome(.failed, summary)
         let cost = "a rollback now needs downtime, and loses all changes to the CIB since it was saved"
-        outcome.seen = [Obstacle(.pointOfNoReturn, cost)]
+        outcome.seen = [DriverFinding(.pointOfNoReturn, cost)]
         outcome.gate = .pointOfNoReturn
         let procedure = Documentation.path("docs/upgrade/rollback.md#roll-back-the-whole-cluster")
         outcome.remedy =

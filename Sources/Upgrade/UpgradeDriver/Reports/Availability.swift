@@ -44,7 +44,7 @@ package struct Availability: PlanRecord, Equatable {
 
     private(set) var interruptions: [Interruption] = []
     private(set) var gaps: [RedundancyGap] = []
-    /// When the record began. Release 159edb5 kept none.
+    /// When the record began. Release 0.1.0 kept none.
     private(set) var since: Double?
     /// By resource, as last seen in service.
     private var runs: [String: [Run]] = [:]

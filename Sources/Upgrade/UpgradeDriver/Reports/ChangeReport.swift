@@ -18,7 +18,7 @@ package struct PlanReport: PlanRecord {
     package var release: String?
     package var time = 0.0
     package var ready = false
-    /// What the run will do, in sentences; nil in a report of release c602605.
+    /// What the run will do, in sentences; nil in a report of release 0.2.0.
     package var outlook: [String]?
     package var checks: [CodableFinding] = []
     package var order: [String] = []
@@ -67,7 +67,7 @@ package struct RunReport: Encodable, Sendable {
 extension Driver {
     package func report(of outcome: DriverOutcome) -> RunReport {
         var planned: PlanReport = site.load()
-        // Release 159edb5 wrote none.
+        // Release 0.1.0 wrote none.
         if planned.method == nil { planned = PlanReport(of: plan, findings: [], steps: [], at: 0) }
         planned.release = plan.system?.release
         let history: PackageHistory = site.load()

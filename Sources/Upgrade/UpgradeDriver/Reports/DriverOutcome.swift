@@ -68,7 +68,7 @@ package struct DriverOutcome: Error, Encodable, Sendable {
     package var gate: Gate?
     /// The result, in a sentence.
     package var summary: String
-    package var seen: [Obstacle] = []
+    package var seen: [DriverFinding] = []
     /// The administrator's next step.
     package var remedy: String?
     package var report: [Row] = []
@@ -86,7 +86,7 @@ package struct DriverOutcome: Error, Encodable, Sendable {
     /// Those of all runs; nil if there are none.
     var waivers: [WaiverRecord]?
     /// What will close a later gate. Each is among the `notes` too.
-    var laterFindings: [Obstacle]?
+    var laterFindings: [DriverFinding]?
     /// Once this has the findings in full, `text` shortens them.
     package var findingsFile: String?
 
@@ -215,7 +215,7 @@ package struct DriverEvent: Encodable, Sendable {
     package var state: JournalEntry.State?
     package var text: String
     package var gate: Gate?
-    package var seen: [Obstacle]?
+    package var seen: [DriverFinding]?
     /// When the gate, the hook or the command began.
     package var since: Double?
     /// With `waiting`: when the gate opens or fails if nothing changes.

@@ -4,7 +4,7 @@ import Reporting
 extension DriverOutcome {
     private static let fileWidth = 120
 
-    private var allFindings: [Obstacle] { seen + (laterFindings ?? []) }
+    private var allFindings: [DriverFinding] { seen + (laterFindings ?? []) }
 
     package var hasFindingsAboutServices: Bool { allFindings.contains { $0.service != nil } }
 
@@ -14,7 +14,7 @@ extension DriverOutcome {
         return TextWrap.paragraphs(paragraphs.joined(separator: "\n"), width: Self.fileWidth) + "\n"
     }
 
-    func lines(for findings: [Obstacle]) -> [String] {
+    func lines(for findings: [DriverFinding]) -> [String] {
         guard let findingsFile, findings.contains(where: { $0.service != nil }) else {
             return findings.map { "  \($0.sentence)" }
         }
@@ -34,7 +34,7 @@ extension DriverOutcome {
     }
 }
 
-extension Obstacle {
+extension DriverFinding {
     fileprivate var shortLines: [String] { brief ?? [text] }
 
     var warningOfHandover: String { "This will stop a handover. \(sentence)." }

@@ -30,7 +30,7 @@ extension PacemakerMethod {
         let byNode = Dictionary(grouping: instances.filter(\.isService), by: \.node)
         return progress.upgraded.sorted().flatMap { node -> [String] in
             guard let resources = byNode[node]?.resources else { return [] }
-            do throws(Obstacle) {
+            do throws(DriverFinding) {
                 let stale = try site.ask(.readStaleDatabases(resources: resources), on: node, for: \.asLists)
                 return stale.filter { !$0.value.isEmpty }.sorted { $0.key < $1.key }.map { resource, databases in
                     "Reindex these databases of \(resource) on \(node) now, because the new glibc may sort text "
@@ -62,9 +62,9 @@ extension PacemakerMethod {
         for answer in site.ask(query, on: progress.upgraded.sorted(), for: \.asPaths) {
             switch answer.result {
             case .success(let paths): if !paths.isEmpty { nodes[paths, default: []].append(answer.node) }
-            case .failure(let obstacle):
+            case .failure(let finding):
                 doubts.append(
-                    "Look for *.dpkg-dist and *.rpmnew in /etc. The search has failed (\(obstacle.sentence))."
+                    "Look for *.dpkg-dist and *.rpmnew in /etc. The search has failed (\(finding.sentence))."
                 )
             }
         }

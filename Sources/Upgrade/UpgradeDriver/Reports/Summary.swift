@@ -50,15 +50,15 @@ extension Driver {
         return entries.flatMap { $0.warnings ?? [] }
     }
 
-    /// The applications' obstacles to the first gate of any node.
-    package func replicaObstacles() -> [Obstacle] {
+    /// The applications' findings to the first gate of any node.
+    package func replicaFindings() -> [DriverFinding] {
         let snapshot = surveyCluster()
         let checks = [Check.replication, .replicas]
         let holders = plan.nodes.filter { node in plan.replicated.contains { $0.primary == node.name } }
         let gates =
             [GateDefinition(name: .next, checks: checks, subject: .cluster)]
             + holders.map { procedure.visit($0, .upgrade).gate(.leave, checks) }
-        return gates.flatMap { GateEvaluation($0, on: snapshot, site: site, options: options).obstacles(to: checks) }
+        return gates.flatMap { GateEvaluation($0, on: snapshot, site: site, options: options).findings(of: checks) }
             .distinct
     }
 }

@@ -25,7 +25,7 @@ package struct UpgradeStatus: Encodable, Sendable {
     package var steps: [StepStatus]
     /// They are among the problems too.
     var outages: [Outage]
-    package var problems: [Obstacle]
+    package var problems: [DriverFinding]
     var next: String
     /// Nil if no node knows.
     var services: [ServiceStatus]?
@@ -135,12 +135,12 @@ extension Driver {
         let snapshot = progress.hasEnded ? nil : surveyCluster()
         let steps = try stepStatuses(on: snapshot, stored: current, isRunning: isRunning)
         let outages = snapshot == nil ? [] : outageRecord.outages
-        var problems = outages.map { Obstacle(.outage, $0.text) }
+        var problems = outages.map { DriverFinding(.outage, $0.text) }
         if let snapshot { problems += method.problems(in: snapshot, isRunning: isRunning) }
         if progress.visit != nil || !method.undoesFailures, let failed = steps.first(where: { $0.state == .failed }) {
             let reason = failed.reason.map { " (\($0))" } ?? ""
             let text = "the step \"\(failed.step.title(in: plan.method))\" failed\(reason)"
-            problems.append(Obstacle(.stepFailed, node: failed.node, text))
+            problems.append(DriverFinding(.stepFailed, node: failed.node, text))
         }
         let lead = problems.isEmpty ? "Next:" : "Next: fix these problems, then run"
         let command = [

@@ -9,7 +9,7 @@ enum AgentCorrections {
     private static let corrected = "install-corrected-agents.sh"
 
     /// `copies` are by node, and `installers` the text of the scripts that have put them there.
-    static func find(in copies: [String: [AgentInstaller.File]], installers: String) throws(Obstacle)
+    static func find(in copies: [String: [AgentInstaller.File]], installers: String) throws(DriverFinding)
         -> [AgentInstaller.File]
     {
         var found: [String: (file: AgentInstaller.File, node: String)] = [:]
@@ -17,7 +17,7 @@ enum AgentCorrections {
             for file in files where AgentInstaller.script(installers, hasOtherVersionOf: file) {
                 if let other = found.updateValue((file, node), forKey: file.path), other.file != file {
                     let text = "\(other.node) and \(node) have different corrections of \(file.path): make them equal"
-                    throw Obstacle(.stepFailed, text)
+                    throw DriverFinding(.stepFailed, text)
                 }
             }
         }
@@ -37,7 +37,7 @@ enum AgentCorrections {
             copies[node] = OldAgents.files(in: try site.shellAgent(on: node).shell.ask([OldAgents.query()])[0])
             guard copies[node] == nil else { continue }
             let text = "\(AgentInstaller.oldAgents) cannot be read on \(node): restore it, and keep it below 2 MB"
-            throw Obstacle(.stepFailed, text)
+            throw DriverFinding(.stepFailed, text)
         }
         let installers = String(decoding: try planned.flatMap(directory.content), as: UTF8.self)
         let files = try find(in: copies, installers: installers)

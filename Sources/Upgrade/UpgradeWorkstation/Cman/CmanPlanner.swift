@@ -80,11 +80,11 @@ final class CmanPlanner {
     init(_ planner: Planner) throws {
         self.planner = planner
         let ssh = planner.request.ssh
-        do throws(Obstacle) { first = try planner.site.shellAgent(on: ssh).inspect() } catch {
-            throw PlanningFailure(Obstacle(.unreachable, node: ssh, error.text))
+        do throws(DriverFinding) { first = try planner.site.shellAgent(on: ssh).inspect() } catch {
+            throw PlanningFailure(DriverFinding(.unreachable, node: ssh, error.text))
         }
         guard first.report.membership != nil else {
-            throw PlanningFailure(Obstacle(.cman, node: ssh, "cman does not run there: name a member with --ssh"))
+            throw PlanningFailure(DriverFinding(.cman, node: ssh, "cman does not run there: name a member with --ssh"))
         }
         document = try ClusterConfDocument(bytes: first.clusterConf, file: NodePaths.clusterConf)
         conf = try ClusterConf(text: document.text, file: NodePaths.clusterConf, isOnTotem: true)
@@ -265,7 +265,7 @@ final class CmanPlanner {
     }
 
     /// The first step of `apply`, and every rollback, needs a new version of cluster.conf.
-    private func checkActivation(on host: CmanHost, named name: String, _ shell: NodeShell) throws(Obstacle) {
+    private func checkActivation(on host: CmanHost, named name: String, _ shell: NodeShell) throws(DriverFinding) {
         guard host.generation.hasCCSD else {
             let answer = try shell.ask([CmanHost.validation])[0]
             guard answer.verdict != .yes else { return }
@@ -286,7 +286,7 @@ final class CmanPlanner {
         }
     }
 
-    private func checkRejoining(of name: String, _ shell: NodeShell) throws(Obstacle) {
+    private func checkRejoining(of name: String, _ shell: NodeShell) throws(DriverFinding) {
         let (query, risk, remedy) = CmanHost.earlyFencing
         guard try shell.read("its init script", [query], { try $0[0].holds() }) else { return }
         planner.fail("nodes", "on \(name), \(risk)", remedy: remedy)
@@ -315,21 +315,21 @@ final class CmanPlanner {
             )
         }
         try planner.consultHooks()
-        let found = planner.driver.cmanObstacles()
-        let obstacles = found.filter { !request.accepted.covers($0) }
+        let found = planner.driver.cmanFindings()
+        let unwaived = found.filter { !request.accepted.covers($0) }
         for waiver in request.accepted.all
         where waiver.check == .stopKnown && waiver.finding != nil && !found.contains(where: Waivers([waiver]).covers) {
             let remedy = "check its spelling, unless it is for a later gate"
             planner.findings.append(.warn("\(waiver.option) matches no finding", remedy: remedy, about: "cluster"))
         }
-        planner.findings += obstacles.map { Finding(.critical, about: "cluster", $0.sentence) }
+        planner.findings += unwaived.map { Finding(.critical, about: "cluster", $0.sentence) }
         if let slowest = planner.site.slowestQuery(since: 0), slowest.seconds > plan.answerLifetime {
             let summary =
                 "\(slowest.text) on \(slowest.node) took \(elapsedTime(slowest.seconds)), too long for any gate"
             planner.findings.append(.warn(summary, remedy: "check its load, or raise --query-timeout", about: "nodes"))
         }
-        guard obstacles.isEmpty else { return }
-        planner.findings += planner.driver.deviceObstacles().map { Finding(.critical, about: "storage", $0.sentence) }
+        guard unwaived.isEmpty else { return }
+        planner.findings += planner.driver.deviceFindings().map { Finding(.critical, about: "storage", $0.sentence) }
         let summary = "all \(plan.nodes.count) nodes have quorum, and each resource is active only where clustat has it"
         planner.findings.append(.ok(summary, about: "cluster"))
     }

@@ -19,7 +19,7 @@ struct NodeShell: Sendable {
     var queryTimeout = Int(UpgradePlan.usualAnswerLifetime)
 
     /// Returns an answer for each of `queries`. `waiting` is for how many seconds they wait on purpose.
-    func ask(_ queries: [ShellCommand], waiting: Int = 0) throws(Obstacle) -> [ShellAnswer] {
+    func ask(_ queries: [ShellCommand], waiting: Int = 0) throws(DriverFinding) -> [ShellAnswer] {
         let deadline = queryTimeout + waiting
         let timeout = Interval.seconds(Int64(deadline * queries.count + Self.grace))
         return try run(queries, isRepeatable: true, timeout: timeout, deadline: deadline)
@@ -27,31 +27,34 @@ struct NodeShell: Sendable {
 
     /// The same for answers that are of use only if all are known. `subject` is what they show.
     func read<Value>(_ subject: String, _ queries: [ShellCommand], _ value: ([ShellAnswer]) throws -> Value)
-        throws(Obstacle) -> Value
+        throws(DriverFinding) -> Value
     {
         let answers = try ask(queries)
         do { return try value(answers) } catch {
-            throw Obstacle(Problem(.unknown, "not checked: \(subject) (\(error)): fix that"))
+            throw DriverFinding(Problem(.unknown, "not checked: \(subject) (\(error)): fix that"))
         }
     }
 
     /// Without a `deadline`, a command outlives the connection's `timeout`.
-    func run(_ commands: [ShellCommand], isRepeatable: Bool, timeout: Interval, deadline: Int? = nil) throws(Obstacle)
+    func run(_ commands: [ShellCommand], isRepeatable: Bool, timeout: Interval, deadline: Int? = nil)
+        throws(DriverFinding)
         -> [ShellAnswer]
     {
         let reply = transport(Self.script(commands, deadline: deadline), isRepeatable, timeout)
-        if case .failure(let obstacle) = reply { throw obstacle }
+        if case .failure(let finding) = reply { throw finding }
         let text = reply.asText ?? ""
         if let deadline, text.hasSuffix(Self.lateness),
             let command = commands.prefix(text.count(where: { $0 == "," })).last
         {
             let remedy = "check the node's load, or raise --query-timeout"
             let name = ActivityLog.name(of: command.text)
-            throw Obstacle(Problem(.unknown, "\(name) has not ended within \(deadline) s, and was killed: \(remedy)"))
+            throw DriverFinding(
+                Problem(.unknown, "\(name) has not ended within \(deadline) s, and was killed: \(remedy)")
+            )
         }
         guard !text.isEmpty, let answers = Self.answers(in: text), answers.count == commands.count else {
             let cause = MissingProgram.explaining(text) ?? "check its od, sed and tr"
-            throw Obstacle(.stepFailed, "its shell gave no usable answer: \(cause)")
+            throw DriverFinding(.stepFailed, "its shell gave no usable answer: \(cause)")
         }
         return answers
     }

@@ -5,13 +5,13 @@ import UpgradeModel
 
 /// Asks a node's kernel about the processes of a service.
 extension NodeShell {
-    func processes(_ query: ProcessQuery) throws(Obstacle) -> ProcessList {
+    func processes(_ query: ProcessQuery) throws(DriverFinding) -> ProcessList {
         let answer = try ask([query.command])[0]
         guard answer.verdict.cause == nil, let line = answer.body.bytes.split(separator: UInt8(ascii: "\n")).last,
             let list = try? JSON.read(ProcessList.self, from: line)
         else {
             let cause = answer.status == 0 ? "Python prints no answer" : answer.reason
-            throw Obstacle(
+            throw DriverFinding(
                 Problem(.unknown, "not checked: the processes of \(query.service.name) (\(cause)): fix that")
             )
         }

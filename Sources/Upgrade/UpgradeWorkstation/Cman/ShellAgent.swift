@@ -71,11 +71,11 @@ struct ShellAgent: Sendable {
                 return .init(.done, log: log)
             }
         } catch {
-            return .init(.failure(error as? Obstacle ?? Obstacle(.stepFailed, "\(error)")), log: log)
+            return .init(.failure(error as? DriverFinding ?? DriverFinding(.stepFailed, "\(error)")), log: log)
         }
     }
 
-    func observe() throws(Obstacle) -> CmanReport {
+    func observe() throws(DriverFinding) -> CmanReport {
         // The first is whether a step runs: one that ends meanwhile must not leave a report that looks settled.
         let isBusy = ShellCommand(.survey, ["step_runs", lockDirectory], text: "kill -0")
         return try shell.read("the state of cman", [isBusy] + CmanReport.queries(for: generation)) { answers in
@@ -86,7 +86,7 @@ struct ShellAgent: Sendable {
     }
 
     /// The generation decides what the report needs.
-    func inspect() throws(Obstacle) -> CmanHost {
+    func inspect() throws(DriverFinding) -> CmanHost {
         var host = try shell.read("its setup of cman", CmanHost.queries) { try CmanHost(answers: $0) }
         var agent = self
         agent.generation = host.generation
@@ -94,20 +94,20 @@ struct ShellAgent: Sendable {
         return host
     }
 
-    private func devices(_ query: DeviceQuery) throws(Obstacle) -> DeviceReport {
+    private func devices(_ query: DeviceQuery) throws(DriverFinding) -> DeviceReport {
         let answer = try shell.ask([query.command])[0]
         guard answer.status == 0, let report = DeviceReport(answer.output) else {
-            throw Obstacle(Problem(.unknown, "not checked: which devices it uses (\(answer.reason)): fix that"))
+            throw DriverFinding(Problem(.unknown, "not checked: which devices it uses (\(answer.reason)): fix that"))
         }
         return report
     }
 
-    private func sample(_ query: StorageSample) throws(Obstacle) -> String {
+    private func sample(_ query: StorageSample) throws(DriverFinding) -> String {
         let answer = try shell.ask([query.command])[0]
         if let archive = StorageSample.archive(in: answer) { return archive }
         // The output of a success is the service's data, which no message may quote.
         let cause = answer.status == 0 ? "the sample is incomplete" : answer.reason
-        throw Obstacle(.stepFailed, "its storage cannot be sampled (\(cause))")
+        throw DriverFinding(.stepFailed, "its storage cannot be sampled (\(cause))")
     }
 
     private func make(_ change: ShellChange, log: inout [CommandRecord]) throws {
@@ -120,7 +120,7 @@ struct ShellAgent: Sendable {
             log[log.count - 1] = CommandRecord(node: node, command: command.text, status: answer.status)
             guard answer.status != 0 else { continue }
             let reason = answer.reason.isEmpty ? "" : ": \(answer.reason)"
-            throw Obstacle(.stepFailed, "`\(command.text)` failed with exit status \(answer.status)\(reason)")
+            throw DriverFinding(.stepFailed, "`\(command.text)` failed with exit status \(answer.status)\(reason)")
         }
     }
 
@@ -129,13 +129,13 @@ struct ShellAgent: Sendable {
             // The connection advises --query-timeout, which does not apply to a change.
             guard error.isOf(problem: .unknown), let command = commands.last else { throw error }
             let remedy = "find out on that node what it waits for, and repeat the command once it has ended"
-            throw Obstacle(Problem(.unknown, "`\(command.text)` still runs after an hour: \(remedy)"))
+            throw DriverFinding(Problem(.unknown, "`\(command.text)` still runs after an hour: \(remedy)"))
         }
     }
 
     private func content(of revision: ClusterConfRevision) throws -> [UInt8] {
         guard let clusterConf else {
-            throw Obstacle(.stepFailed, "the plan's copy of cluster.conf cannot be read: restore it")
+            throw DriverFinding(.stepFailed, "the plan's copy of cluster.conf cannot be read: restore it")
         }
         return try clusterConf.bytes(of: revision)
     }
@@ -155,14 +155,14 @@ struct ShellAgent: Sendable {
         let answers = try runToEnd(commands, isRepeatable: true)
         let name = try answers[0].listing()
         if let host, name != host {
-            throw Obstacle(.wrongSystem, "ssh reaches \(name), not \(host): check its address and its host name")
+            throw DriverFinding(.wrongSystem, "ssh reaches \(name), not \(host): check its address and its host name")
         }
         let record = try answers[1].listing()
         guard let holder = try? JSON.read(AgentProtocol.Owner.self, from: record.utf8) else {
-            throw Obstacle(.stepFailed, "\(path) cannot be written: check its file system, or pass --take-over")
+            throw DriverFinding(.stepFailed, "\(path) cannot be written: check its file system, or pass --take-over")
         }
         guard holder.driver == owner.driver else {
-            throw Obstacle(.locked, "is being upgraded by another plan, at \(holder.driver)")
+            throw DriverFinding(.locked, "is being upgraded by another plan, at \(holder.driver)")
         }
     }
 }

@@ -173,7 +173,7 @@ extension CmanPlanner {
         let owner = plan.order.last { name in
             surveys[name]?.mounted.contains { storage.mounts.contains($0.directory) } == true
         }
-        do throws(Obstacle) {
+        do throws(DriverFinding) {
             if let owner { clone.facts = try planner.site.ask(.readFacts(storage), on: owner, for: \.asFacts) }
         } catch {
             planner.fail("storage", "\(id) cannot be measured (\(error.sentence))", remedy: "fix that")

@@ -12,8 +12,8 @@ extension Planner {
         for answer in site.ask(.readNeededPackages(cib: text), on: nodes.map(\.name), for: \.asLists) {
             switch answer.result {
             case .success(let users): needs.users[answer.node] = users
-            case .failure(let obstacle):
-                note("packages", "not checked: which packages the resources need (\(obstacle.sentence))")
+            case .failure(let finding):
+                note("packages", "not checked: which packages the resources need (\(finding.sentence))")
             }
         }
         if changesRelease, let cib { needs.additions = targetRelease?.furtherPackages(for: cib) ?? [:] }

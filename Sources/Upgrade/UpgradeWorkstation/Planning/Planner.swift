@@ -120,7 +120,7 @@ package final class Planner {
         progress("asking \(request.ssh)")
         if request.method?.leavesCman == true { return try planCman() }
         let answer = site.ask(.observe(paths: [], links: false), on: [request.ssh], for: \.asReport)[0].result
-        if case .failure(let obstacle) = answer, obstacle.isOf(.cman) { return try planCman() }
+        if case .failure(let finding) = answer, finding.isOf(.cman) { return try planCman() }
         let first = try answer.mapError(PlanningFailure.init).get().observed
         if request.cman != CmanRequest() {
             fail("options", "\(request.ssh) does not run cman", remedy: "omit the options for a cman cluster")
@@ -215,5 +215,5 @@ package final class Planner {
 struct PlanningFailure: Error, CustomStringConvertible {
     var description: String
 
-    init(_ obstacle: Obstacle) { description = obstacle.sentence.visible }
+    init(_ finding: DriverFinding) { description = finding.sentence.visible }
 }

@@ -92,8 +92,8 @@ extension Planner {
             let name = answer.node
             switch answer.result {
             case .failure where plan.accepted.contains(.firewall): continue
-            case .failure(let obstacle):
-                fail("firewall", obstacle.sentence, remedy: "repair firewalld there, or pass --accept firewall")
+            case .failure(let finding):
+                fail("firewall", finding.sentence, remedy: "repair firewalld there, or pass --accept firewall")
             case .success(var setup):
                 if survey[name]?[.quorumDevice].isActive != true { setup.certificates = nil }
                 if survey[name]?[.sbd].isEnabled != true { setup.watchdog = nil }

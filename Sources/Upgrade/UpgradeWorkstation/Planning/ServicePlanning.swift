@@ -30,11 +30,11 @@ extension Planner {
         let names = plan.replicated.map(\.resource) + plan.drbd.keys.sorted()
         guard !names.isEmpty else { return }
         progress("asking the applications")
-        let obstacles = driver.replicaObstacles()
+        let lagging = driver.replicaFindings()
         // This replaces what `check` has found in the CIB alone.
         findings.removeAll { $0.section == .replicas }
-        findings += obstacles.map { Finding($0.isCatchingUp ? .warning : .critical, about: "replicas", $0.text) }
-        if obstacles.isEmpty, !request.accepted.contains(.replicas) {
+        findings += lagging.map { Finding($0.isCatchingUp ? .warning : .critical, about: "replicas", $0.text) }
+        if lagging.isEmpty, !request.accepted.contains(.replicas) {
             findings.append(.ok("no replica of \(Phrase.commaList(names)) is known to be behind", about: "replicas"))
         }
         checkAbsence()
@@ -70,8 +70,8 @@ extension Planner {
                 for name in resources.keys where !managed.contains(name) {
                     holders[name, default: []].append(answer.node)
                 }
-            case .failure(let obstacle):
-                let summary = "DRBD resources without a promotable clone are not checked (\(obstacle.sentence))"
+            case .failure(let finding):
+                let summary = "DRBD resources without a promotable clone are not checked (\(finding.sentence))"
                 let waiver = Waiver(.replication, of: "drbdsetup@\(answer.node)")
                 let remedy = "check any in a healthy hook"
                 if request.accepted.covers(waiver) {
@@ -90,9 +90,9 @@ extension Planner {
             for answer in site.ask(query, on: service.respondents.filter(plan.order.contains), for: \.asRisks) {
                 switch answer.result {
                 case .success(let risks): findings += risks.map { $0.about("replicas") }
-                case .failure(let obstacle):
+                case .failure(let finding):
                     let question = "whether a replica of \(service.resource) can catch up after its absence"
-                    note("replicas", "not checked: \(question) (\(obstacle.sentence))")
+                    note("replicas", "not checked: \(question) (\(finding.sentence))")
                 }
             }
         }

@@ -101,8 +101,8 @@ extension Planner {
         for answer in site.ask(.readListeners(mounts: mounts), on: plan.order, for: \.asListeners) {
             switch answer.result {
             case .success(let own): listeners[answer.node] = own
-            case .failure(let obstacle):
-                warn("not measured: the ports of \(obstacle.sentence)", "name them with --port")
+            case .failure(let finding):
+                warn("not measured: the ports of \(finding.sentence)", "name them with --port")
             }
         }
         let attribution = PortAttribution(tenants: tenants, listeners: listeners, addresses: unmeasured)
@@ -166,7 +166,7 @@ extension Planner {
         for answer in site.ask(.probePorts(targets), on: plan.clusterNodes.map(\.name), for: \.asRounds) {
             switch answer.result {
             case .success(let own): rounds += own
-            case .failure(let obstacle): warn("not measured: the ports as seen from \(obstacle.sentence)", "fix that")
+            case .failure(let finding): warn("not measured: the ports as seen from \(finding.sentence)", "fix that")
             }
         }
         plan.addresses = plan.addresses.map { address in

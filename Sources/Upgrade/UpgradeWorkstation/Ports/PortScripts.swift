@@ -9,7 +9,7 @@ extension NodeShell {
     private static let secondsPerPort = 8
 
     /// Probes for `seconds`, or with 0 until all ports have answered.
-    func probe(_ targets: [PortTarget], for seconds: Int = 0, from node: String) throws(Obstacle)
+    func probe(_ targets: [PortTarget], for seconds: Int = 0, from node: String) throws(DriverFinding)
         -> [PortRound]
     {
         let arguments = targets.flatMap { target in
@@ -32,25 +32,25 @@ extension NodeShell {
                 endingAt: Double(WallClock.now()) / 1e9
             )
         else {
-            throw Obstacle(.stepFailed, "the output of the probe of the ports cannot be read")
+            throw DriverFinding(.stepFailed, "the output of the probe of the ports cannot be read")
         }
         return rounds
     }
 
-    func listeners(mounts: [String]) throws(Obstacle) -> [Listener] {
+    func listeners(mounts: [String]) throws(DriverFinding) -> [Listener] {
         let output = try python(EmbeddedFiles.listeners_py, mounts, text: "the listing of the ports")
         let end = "end"
         guard output.hasSuffix(end) else {
-            throw Obstacle(.stepFailed, "the listing of the ports is incomplete: check its Python")
+            throw DriverFinding(.stepFailed, "the listing of the ports is incomplete: check its Python")
         }
         return Listener.list(String(output.dropLast(end.count)), mounts: mounts)
     }
 
-    private func python(_ source: String, _ arguments: [String], waiting: Int = 0, text: String) throws(Obstacle)
+    private func python(_ source: String, _ arguments: [String], waiting: Int = 0, text: String) throws(DriverFinding)
         -> String
     {
         let answer = try ask([ShellCommand(python: source, arguments, text: text)], waiting: waiting)[0]
-        guard answer.status == 0 else { throw Obstacle(.stepFailed, "\(text) has failed (\(answer.reason))") }
+        guard answer.status == 0 else { throw DriverFinding(.stepFailed, "\(text) has failed (\(answer.reason))") }
         return answer.output
     }
 }

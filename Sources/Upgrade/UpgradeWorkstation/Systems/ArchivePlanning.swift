@@ -37,7 +37,7 @@ struct ArchiveForecast {
         for (node, estimate) in zip(nodes, archiver.estimates(of: nodes)) {
             switch estimate {
             case .success(let bytes): total += bytes
-            case .failure(let obstacle): failures.append("\(node): \(obstacle.text)".visible)
+            case .failure(let finding): failures.append("\(node): \(finding.text)".visible)
             }
         }
         let room = try archiver.room()

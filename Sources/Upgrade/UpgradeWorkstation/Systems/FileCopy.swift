@@ -75,8 +75,8 @@ struct FileCopy {
     }
 
     private func naming<Value>(_ host: FileHost, _ body: () throws -> Value) throws -> Value {
-        do { return try body() } catch let obstacle as Obstacle {
-            throw Obstacle(.stepFailed, "on \(host.node), \(obstacle.text)")
+        do { return try body() } catch let finding as DriverFinding {
+            throw DriverFinding(.stepFailed, "on \(host.node), \(finding.text)")
         }
     }
 }

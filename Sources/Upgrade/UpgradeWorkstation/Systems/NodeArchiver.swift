@@ -53,13 +53,13 @@ struct NodeArchiver: NodeArchives {
     }
 
     /// For each node, the size of its old system's archive, without reading a directory.
-    func estimates(of nodes: [String]) -> [Result<Int, Obstacle>] {
+    func estimates(of nodes: [String]) -> [Result<Int, DriverFinding>] {
         let arguments = ["estimate=yes"] + shared.arguments(for: .old)
         return Parallel.run(
-            nodes.map { node -> @Sendable () -> Result<Int, Obstacle> in
+            nodes.map { node -> @Sendable () -> Result<Int, DriverFinding> in
                 let shell = access(node).shell
                 return {
-                    do throws(Obstacle) {
+                    do throws(DriverFinding) {
                         let estimate: Estimate = try RecordProgram.archive.ask(
                             arguments,
                             over: shell,
@@ -101,7 +101,7 @@ struct NodeArchiver: NodeArchives {
         let arguments = shared.arguments(for: subject.system) + (base.map { ["base=\($0.summary.mark)"] } ?? [])
         let summary = try receive(from: subject.node, arguments, into: "\(draft).tar", progress: progress)
         guard base != nil || !summary.isSupplement, try list("\(draft).tar", into: "\(draft).txt") >= summary.entries
-        else { throw Obstacle(.stepFailed, "the archive lacks files that the node has selected") }
+        else { throw DriverFinding(.stepFailed, "the archive lacks files that the node has selected") }
         let number = try (files(of: subject.node).last?.number ?? 0) + 1
         let stem = "\(directory)/\(number)-\(subject.system.rawValue)\(summary.isSupplement ? "-changes" : "")"
         for suffix in ["tar", "txt"] {
@@ -130,7 +130,10 @@ struct NodeArchiver: NodeArchives {
                 if written >= nextLook {
                     guard try room() > 0 else {
                         let remedy = "make room, or let \(path) be a link to a larger disk"
-                        throw Obstacle(.stepFailed, "this host is full after \(NodeArchive.size(written)): \(remedy)")
+                        throw DriverFinding(
+                            .stepFailed,
+                            "this host is full after \(NodeArchive.size(written)): \(remedy)"
+                        )
                     }
                     nextLook = written + Self.bytesBetweenLooksAtSpace
                 }
@@ -141,25 +144,25 @@ struct NodeArchiver: NodeArchives {
             if !bytes.isEmpty { heardAt = MonotonicClock.now() }
             guard MonotonicClock.now() - heardAt < silenceLimit else {
                 let seconds = silenceLimit.milliseconds / 1000
-                throw Obstacle(.stepFailed, "the node has made no progress for \(seconds) s, so a disk may hang")
+                throw DriverFinding(.stepFailed, "the node has made no progress for \(seconds) s, so a disk may hang")
             }
         }
         // Only this descriptor is sure to learn of a failed write.
         guard fsync(descriptor) == 0 else { throw SystemCallError("write \(file)", code: errno) }
         guard let text = frames.summary, let summary = try? JSON.read(NodeArchive.Summary.self, from: text),
             summary.bytes == written
-        else { throw Obstacle(.stepFailed, "only a part of the archive has arrived") }
+        else { throw DriverFinding(.stepFailed, "only a part of the archive has arrived") }
         return summary
     }
 
     /// Returns the number of entries. tar escapes a newline in a name.
     private func list(_ archive: String, into listing: String) throws -> Int {
-        guard let tar = ClusterTool.path(of: "tar") else { throw Obstacle(.stepFailed, "this host has no tar") }
+        guard let tar = ClusterTool.path(of: "tar") else { throw DriverFinding(.stepFailed, "this host has no tar") }
         close(try create(listing))
         let child = try ChildProcess(tar, ["-tvf", archive], output: .file(listing), error: .null)
         while child.exitStatus() == nil { usleep(10_000) }
         guard child.exitStatus() == 0 else {
-            throw Obstacle(.stepFailed, "this host's tar cannot list the archive that the node has sent")
+            throw DriverFinding(.stepFailed, "this host's tar cannot list the archive that the node has sent")
         }
         var count = 0
         try ProgramFile.read(listing) { count += $0.count { $0 == UInt8(ascii: "\n") } }

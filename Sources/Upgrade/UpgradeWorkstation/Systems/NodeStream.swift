@@ -36,12 +36,12 @@ struct NodeStream: Sendable {
             }
             count += bytes.count
             guard count <= limit, noise?.count ?? 0 <= Self.noiseLimit else {
-                throw Obstacle(.stepFailed, "it sends more than the limit")
+                throw DriverFinding(.stepFailed, "it sends more than the limit")
             }
             try receive(bytes)
         }
         guard status == 0, noise == nil else {
-            throw Obstacle(.stepFailed, connection.lastError() ?? "the transfer has ended with status \(status)")
+            throw DriverFinding(.stepFailed, connection.lastError() ?? "the transfer has ended with status \(status)")
         }
     }
 

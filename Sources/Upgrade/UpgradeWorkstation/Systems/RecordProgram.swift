@@ -46,12 +46,12 @@ enum RecordProgram {
 
     /// Its answer is one line of JSON.
     func ask<Answer: Decodable>(_ arguments: [String], over shell: NodeShell, waiting: Int, text: String)
-        throws(Obstacle) -> Answer
+        throws(DriverFinding) -> Answer
     {
         let answer = try shell.ask([command(arguments, text: text)], waiting: waiting)[0]
         guard answer.verdict == .yes, let line = answer.body.bytes.split(separator: UInt8(ascii: "\n")).last,
             let value = try? JSON.read(Answer.self, from: line)
-        else { throw Obstacle(.stepFailed, answer.status == 0 ? "Python prints no answer" : answer.reason) }
+        else { throw DriverFinding(.stepFailed, answer.status == 0 ? "Python prints no answer" : answer.reason) }
         return value
     }
 }

@@ -45,7 +45,7 @@ struct RecordStore: Sendable {
             let file = "\(directory(of: node))/record.json"
             records[node] = try? JSON.read(SystemRecord.self, from: SmallFile.read(file))
             guard records[node]?.version == SystemRecord.currentVersion else {
-                throw Obstacle(.stepFailed, "\(file) is damaged, or from a later release: restore or delete it")
+                throw DriverFinding(.stepFailed, "\(file) is damaged, or from a later release: restore or delete it")
             }
         }
         return records
@@ -85,7 +85,7 @@ struct RecordStore: Sendable {
             let deadline = MonotonicClock.now() + .seconds(Int64(SystemRecorder.seconds))
             let listing = try ClusterTool.run("sh", ["-c", Self.firstMember, draft], until: deadline)
             guard listing.status == 0, !listing.output.isEmpty else {
-                throw Obstacle(.stepFailed, "the workstation's tar cannot read the archive that the node has sent")
+                throw DriverFinding(.stepFailed, "the workstation's tar cannot read the archive that the node has sent")
             }
         }
     }
@@ -128,7 +128,7 @@ struct RecordStore: Sendable {
             var space = statvfs()
             guard fstatvfs(number, &space) == 0 else { throw SystemCallError("examine \(file)", code: errno) }
             guard UInt64(space.f_bavail) * UInt64(space.f_frsize) >= reserve + UInt64(bytes.count) else {
-                throw Obstacle(.stepFailed, "the workstation has no room left in \(path)")
+                throw DriverFinding(.stepFailed, "the workstation has no room left in \(path)")
             }
             guard SmallFile.write(bytes, to: number) else { throw SystemCallError("write \(file)", code: errno) }
         }

@@ -58,7 +58,9 @@ struct SystemRecorder: SystemRecords {
         let jobs = nodes.map { job(for: $0, earlier: records[$0] ?? SystemRecord(), owners: owners, at: time) }
         var failures: [String: String] = [:]
         for (node, result) in zip(nodes, Parallel.run(jobs)) {
-            do { records[node] = try result.get() } catch { failures[node] = (error as? Obstacle)?.text ?? "\(error)" }
+            do { records[node] = try result.get() } catch {
+                failures[node] = (error as? DriverFinding)?.text ?? "\(error)"
+            }
             guard failures[node] == nil, let missing = records[node]?.survey.missing, !missing.isEmpty else { continue }
             failures[node] = "\(Phrase.shortList(missing)) cannot be saved under such a name".visible
         }
@@ -246,7 +248,7 @@ struct SystemRecorder: SystemRecords {
             text: "the comparison with the record"
         )
         guard [comparison.lacks, comparison.repairs].allSatisfy({ $0.count == requirements.count }) else {
-            throw Obstacle(.stepFailed, "its answer is incomplete")
+            throw DriverFinding(.stepFailed, "its answer is incomplete")
         }
         return comparison
     }

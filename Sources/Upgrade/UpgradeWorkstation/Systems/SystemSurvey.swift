@@ -83,7 +83,7 @@ struct SystemSurvey: Codable, Sendable {
         var servers: [String] = []
         var locales: [String] = []
         var requirements: [Requirement] = []
-        /// The site's files that concern it, and are not restored. Nil in a record of release a8b5fba.
+        /// The site's files that concern it, and are not restored. Nil in a record of release 0.5.0.
         var leftBehind: [String]?
         /// For each limit at which its survey has stopped, what may be missing. Nil in a record of version 1.0.0.
         var cuts: [String]?
@@ -111,7 +111,7 @@ struct SystemSurvey: Codable, Sendable {
     var etcVersion = ""
     /// The files without which /etc fits.
     var oversized: [String] = []
-    /// The site's files that mention no service, and are not restored. Nil in a record of release a8b5fba.
+    /// The site's files that mention no service, and are not restored. Nil in a record of release 0.5.0.
     var otherFiles: [String]?
     /// By path, the reason.
     var leftOut: [String: String] = [:]

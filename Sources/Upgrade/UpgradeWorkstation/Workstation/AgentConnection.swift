@@ -115,9 +115,9 @@ final class AgentConnection {
             if let command = output.activity, MonotonicClock.now() - heardAt < Self.signOfLife {
                 let name = ActivityLog.name(of: command)
                 let text = "\(name) has not ended in time: check the node's load, or raise --query-timeout"
-                throw Obstacle(Problem(.unknown, text))
+                throw DriverFinding(Problem(.unknown, text))
             }
-            throw Obstacle(.unreachable, "did not answer over ssh in time: check the node")
+            throw DriverFinding(.unreachable, "did not answer over ssh in time: check the node")
         }
         var descriptors = [
             pollfd(fd: process.output?.descriptor.number ?? -1, events: Int16(POLLIN), revents: 0),
@@ -126,7 +126,7 @@ final class AgentConnection {
         ]
         poll(&descriptors, nfds_t(descriptors.count), 1000)
         if descriptors[1].revents != 0, readErrors(), errorCount > AgentOutput.noiseLimit {
-            throw Obstacle(
+            throw DriverFinding(
                 .stepFailed,
                 "it keeps printing errors (\(lastError() ?? "")): check the user's login scripts"
             )
@@ -135,7 +135,7 @@ final class AgentConnection {
         hasEnded = count == 0
         guard count > 0 else { return }
         guard rawOutput.count <= AgentOutput.noiseLimit else {
-            throw Obstacle(.stepFailed, "it keeps printing: check the user's login scripts")
+            throw DriverFinding(.stepFailed, "it keeps printing: check the user's login scripts")
         }
         try buffer[..<count].withUnsafeBytes { if isRaw { rawOutput += $0 } else { try output.append($0) } }
         heardAt = MonotonicClock.now()

@@ -38,7 +38,7 @@ final class SSHSession: @unchecked Sendable {
     /// A connection that still owes the reply to a query.
     private var straggler: AgentConnection?
     /// Why the node could not be reached the last time.
-    private var outage: Obstacle?
+    private var outage: DriverFinding?
     /// Whether the next request is a query that must not hold up the driver until ssh gives up.
     var isUrgent = false
     /// Whether another node's answer to the present query says that this one is lost.
@@ -96,9 +96,10 @@ final class SSHSession: @unchecked Sendable {
             connection = nil
             note(nil, previous: .unanswered)
             if wasConnected, isRepeatable { return ask(line, isRepeatable: false, timeout: timeout) }
-            let obstacle = error as? Obstacle ?? Obstacle(.stepFailed, "the program cannot be run there: \(error)")
-            outage = obstacle.isOf(.unreachable) ? obstacle : nil
-            return AgentProtocol.Response(.failure(obstacle), log: nil)
+            let finding =
+                error as? DriverFinding ?? DriverFinding(.stepFailed, "the program cannot be run there: \(error)")
+            outage = finding.isOf(.unreachable) ? finding : nil
+            return AgentProtocol.Response(.failure(finding), log: nil)
         }
     }
 
@@ -112,15 +113,15 @@ final class SSHSession: @unchecked Sendable {
 
     private func giveUp(_ silent: AgentConnection) -> AgentProtocol.Response {
         let text = "gives no sign of life over ssh: check the node, or raise --query-timeout if it is only slow"
-        let obstacle = outage ?? Obstacle(.unreachable, text)
-        outage = obstacle
+        let finding = outage ?? DriverFinding(.unreachable, text)
+        outage = finding
         straggler = silent
         connection = nil
-        return AgentProtocol.Response(.failure(obstacle), log: nil)
+        return AgentProtocol.Response(.failure(finding), log: nil)
     }
 
     /// Takes the connection back if its reply has come. Returns the outage if it is still silent.
-    private func awaitStraggler(timeout: Interval) -> Obstacle? {
+    private func awaitStraggler(timeout: Interval) -> DriverFinding? {
         guard let late = straggler else { return nil }
         straggler = nil
         guard isUrgent else { return nil }
@@ -164,7 +165,7 @@ final class SSHSession: @unchecked Sendable {
                 ? "build Ringbridge on such a machine, and pass that executable with --program"
                 : "Ringbridge does not support that architecture, because Swift has no release for it"
             let difference = "is a \(architecture) machine, and this one is \(ThisHost.architecture)"
-            throw Obstacle(.stepFailed, "\(difference): \(remedy)")
+            throw DriverFinding(.stepFailed, "\(difference): \(remedy)")
         }
         note("the upload of the program")
         let source = settings.program ?? ThisProcess.executable
@@ -185,10 +186,13 @@ final class SSHSession: @unchecked Sendable {
 
     func connect(_ script: String) throws -> AgentConnection {
         guard let ssh = settings.ssh else {
-            throw Obstacle(.stepFailed, "ssh is not installed on this host: install it")
+            throw DriverFinding(.stepFailed, "ssh is not installed on this host: install it")
         }
         guard Self.isDestination(destination) else {
-            throw Obstacle(.stepFailed, "`\(destination)` is not a valid ssh destination: pass one with --ssh-node")
+            throw DriverFinding(
+                .stepFailed,
+                "`\(destination)` is not a valid ssh destination: pass one with --ssh-node"
+            )
         }
         let options = [
             "BatchMode=yes", "ConnectTimeout=\(Int(10 * settings.slowness))", "ServerAliveInterval=5",
@@ -201,44 +205,50 @@ final class SSHSession: @unchecked Sendable {
     }
 
     /// Explains a message that is not the expected one, or the end of the output.
-    private func failure(_ message: AgentOutput.Message?, over connection: AgentConnection) -> Obstacle {
+    private func failure(_ message: AgentOutput.Message?, over connection: AgentConnection) -> DriverFinding {
         let error = connection.lastError()
         switch message {
         case .notice(.untrusted, let path):
             let remedy = "check what it holds, then run `chown root` and `chmod go-w` on it"
-            return Obstacle(.stepFailed, "another user than root could replace the program through \(path): \(remedy)")
+            return DriverFinding(
+                .stepFailed,
+                "another user than root could replace the program through \(path): \(remedy)"
+            )
         case .notice(.refused, _):
             let cause = error ?? "it is not version \(settings.version)"
             let remedy =
                 "use the static executable of `make package`; if /opt is read-only or noexec, "
                 + "install Ringbridge's package on the nodes"
-            return Obstacle(.stepFailed, "the program cannot be installed there (\(cause)): \(remedy)")
-        case .notice(.cman, _): return Obstacle(.cman, "still runs cman: stop it")
+            return DriverFinding(.stepFailed, "the program cannot be installed there (\(cause)): \(remedy)")
+        case .notice(.cman, _): return DriverFinding(.cman, "still runs cman: stop it")
         case .notice, .response:
-            return Obstacle(.stepFailed, "its messages are out of order: check the user's login scripts")
+            return DriverFinding(.stepFailed, "its messages are out of order: check the user's login scripts")
         case nil: break
         }
         // ssh exits with 255 for every failure of its own, so only its message has the cause.
         let words = error ?? "it ended without a reply"
         if words.contains("Host key verification failed") {
             let remedy = "verify it on the node's console, then update known_hosts; a reinstalled node has a new one"
-            return Obstacle(.hostKey, "ssh does not trust the host key of \(destination): \(remedy)")
+            return DriverFinding(.hostKey, "ssh does not trust the host key of \(destination): \(remedy)")
         }
         if OldSSHD.symptoms.contains(where: words.contains),
             let remedy = OldSSHD.remedy(for: destination, configuration: settings.configuration)
         {
-            return Obstacle(.stepFailed, "its sshd offers only algorithms or keys that ssh has turned off: \(remedy)")
+            return DriverFinding(
+                .stepFailed,
+                "its sshd offers only algorithms or keys that ssh has turned off: \(remedy)"
+            )
         }
         if words.contains("sudo:"), words.contains("must have a tty") {
             let remedy = "add `Defaults:USER !requiretty` for that user with visudo, or log in as root"
-            return Obstacle(.stepFailed, "\(words): \(remedy)")
+            return DriverFinding(.stepFailed, "\(words): \(remedy)")
         }
         if words.contains("sudo:") {
-            return Obstacle(.stepFailed, "\(words): log in as root, or allow sudo without a password")
+            return DriverFinding(.stepFailed, "\(words): log in as root, or allow sudo without a password")
         }
         let remedy =
             words.contains("timed out")
             ? "check the node, or raise --query-timeout if it is only slow" : "make sure that it works without a prompt"
-        return Obstacle(.unreachable, "`ssh \(destination)` has failed (\(words)): \(remedy)")
+        return DriverFinding(.unreachable, "`ssh \(destination)` has failed (\(words)): \(remedy)")
     }
 }

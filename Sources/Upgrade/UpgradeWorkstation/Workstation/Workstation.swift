@@ -94,7 +94,8 @@ package final class Workstation: UpgradeSite {
     /// What the administrator has corrected on an upgraded node goes to the others, and to the new one.
     private func installAgents(_ planned: [UpgradePlan.File], on name: String) -> AgentReply {
         func install(_ files: [UpgradePlan.File], on node: String) -> AgentReply {
-            send(.change(.cman(.installAgents(files))), to: [node])[node] ?? .failure(Obstacle(.stepFailed, "no reply"))
+            send(.change(.cman(.installAgents(files))), to: [node])[node]
+                ?? .failure(DriverFinding(.stepFailed, "no reply"))
         }
         let upgraded = Array(order.prefix { $0 != name })
         do {
@@ -106,12 +107,14 @@ package final class Workstation: UpgradeSite {
             )
             guard let script else { return install(planned, on: name) }
             for node in upgraded {
-                if case .failure(let obstacle) = install([script], on: node) { throw obstacle }
+                if case .failure(let finding) = install([script], on: node) { throw finding }
             }
             return install(planned + [script], on: name)
         } catch {
-            let cause = (error as? Obstacle)?.sentence ?? "\(error)"
-            return .failure(Obstacle(.stepFailed, "the agents of \(Phrase.list(upgraded)) cannot be copied: \(cause)"))
+            let cause = (error as? DriverFinding)?.sentence ?? "\(error)"
+            return .failure(
+                DriverFinding(.stepFailed, "the agents of \(Phrase.list(upgraded)) cannot be copied: \(cause)")
+            )
         }
     }
 
@@ -141,7 +144,7 @@ package final class Workstation: UpgradeSite {
                     return response
                 }
             } catch {
-                let failure = Obstacle(.stepFailed, "\(error)")
+                let failure = DriverFinding(.stepFailed, "\(error)")
                 return { .init(.failure(failure), log: []) }
             }
         }
@@ -151,7 +154,7 @@ package final class Workstation: UpgradeSite {
         if case .change(let change) = request {
             for name in names {
                 do { try log(responses[name]?.log, of: change, on: name) } catch {
-                    responses[name]?.reply = .failure(Obstacle(.stepFailed, "on the workstation: \(error)"))
+                    responses[name]?.reply = .failure(DriverFinding(.stepFailed, "on the workstation: \(error)"))
                 }
             }
         }

@@ -15,19 +15,19 @@ struct DiskChecks {
     var tables: [LockTable] { selection == nil ? state.storage(of: index).lockTables : [] }
 
     /// Nothing shows which of two such disks the other side has used, so this has no waiver.
-    var copies: [Obstacle] {
+    var copies: [DriverFinding] {
         reports.sorted { $0.key < $1.key }.flatMap { node, report in
             disks(in: report).filter { $0.paths.count > 1 }.map { disk in
                 let text =
                     "finds \(disk.subject) on \(Phrase.list(disk.paths)), and could use the wrong one: "
                     + "if they are paths to one disk, set multipath up, and otherwise unmap the copy or the snapshot"
-                return Obstacle(.resource, node: node, text).final.found(by: .oneDisk)
+                return DriverFinding(.resource, node: node, text).final.found(by: .oneDisk)
             }
         }
     }
 
     /// A node that sees only a copy has no twin to show it. Arrays that mirror each other rightly have two WWIDs.
-    var otherDisks: [Obstacle] {
+    var otherDisks: [DriverFinding] {
         identifiers.compactMap { subject, byNode in
             let known = byNode.values.filter { !$0.isEmpty }
             guard known.contains(where: { one in known.contains { Self.differ(one, $0) } }) else { return nil }
@@ -38,7 +38,7 @@ struct DiskChecks {
             let text =
                 "\(subject) is on different disks, whose WWIDs are \(Phrase.list(disks)): map the same one to all"
             let waiver = Waiver(.devicesKnown, saying: "copy \(seen.keys.sorted().joined(separator: " "))")
-            return Obstacle(.resource, text).final.offering(waiver, "; if the arrays mirror each write, pass")
+            return DriverFinding(.resource, text).final.offering(waiver, "; if the arrays mirror each write, pass")
         }
     }
 
@@ -51,13 +51,13 @@ struct DiskChecks {
     }
 
     /// Without its content, a handover could only say "not compared" once the services have stopped.
-    func unreadable(on nodes: [String]) -> [Obstacle] {
+    func unreadable(on nodes: [String]) -> [DriverFinding] {
         views.flatMap { subject, byNode in
-            nodes.compactMap { node -> Obstacle? in
+            nodes.compactMap { node -> DriverFinding? in
                 guard let disk = byNode[node], !disk.isReplica, reports[node]?.contents[disk.paths[0]] == nil
                 else { return nil }
                 let text = "cannot read \(subject) on \(disk.paths[0]) past its cache: check that disk"
-                return Obstacle(.resource, node: node, text).lasting(HandoverChecks.lag)
+                return DriverFinding(.resource, node: node, text).lasting(HandoverChecks.lag)
                     .offering(.devicesKnown, of: disk.paths[0], ", or compare the disks yourself and pass")
             }
         }
@@ -93,12 +93,12 @@ struct DiskChecks {
     }
 
     /// What `receivers` lack of the disks that the other nodes see. One of them can change a lock table for all.
-    func gaps(on receivers: [String]) -> [Obstacle] {
+    func gaps(on receivers: [String]) -> [DriverFinding] {
         let own = receivers.compactMap { node in reports[node].map { (node: node, disks: disks(in: $0)) } }
         let others = reports.filter { !receivers.contains($0.key) }.values.flatMap(disks).filter(\.isDirect)
         let absent = own.flatMap { node, disks in
             others.filter { $0.users.contains(node) && !disks.map(\.subject).contains($0.subject) }.map { disk in
-                Obstacle(.resource, node: node, "has no disk with \(disk.subject): connect it")
+                DriverFinding(.resource, node: node, "has no disk with \(disk.subject): connect it")
                     .lasting(HandoverChecks.lag).offering(.devicesKnown, ", or pass")
             }
         }
@@ -107,8 +107,12 @@ struct DiskChecks {
         }
         let unreachable = own.prefix(1).flatMap { node, _ in
             blind.map { table in
-                Obstacle(.resource, node: node, "has no disk with the lock table \(table.old): connect or activate it")
-                    .lasting(HandoverChecks.lag).found(by: .lockTables)
+                DriverFinding(
+                    .resource,
+                    node: node,
+                    "has no disk with the lock table \(table.old): connect or activate it"
+                )
+                .lasting(HandoverChecks.lag).found(by: .lockTables)
             }
         }
         return absent.distinct.sorted { $0.sentence < $1.sentence } + unreachable + receivers.flatMap(hiddenFromLVM)
@@ -188,12 +192,12 @@ struct DiskChecks {
     }
 
     /// Unlike `vgimportdevices`, this command writes nothing to the disk, and accepts a group of clvmd.
-    private func hiddenFromLVM(on node: String) -> [Obstacle] {
+    private func hiddenFromLVM(on node: String) -> [DriverFinding] {
         let groups = state.volumeGroups(of: index).filter { $0.value.contains(node) }
         return (reports[node]?.volumes ?? []).filter { $0.isHidden && groups[$0.group] != nil }.map { volume in
             let command = Shell.line(["lvmdevices", "--adddev", volume.path])
             let text = "LVM's devices file lacks \(volume.path) of \(volume.group): run `\(command)`"
-            return Obstacle(.wrongSystem, node: node, text).final.offering(.devicesKnown, ", or pass")
+            return DriverFinding(.wrongSystem, node: node, text).final.offering(.devicesKnown, ", or pass")
         }
     }
 }

@@ -53,7 +53,7 @@ struct DiskComparison {
 
     /// For a moment at which the services run on `owners`. Each read of a busy file system can write its superblock,
     /// so a difference counts only if it lasts, and the receiver's content stays the same when the nodes `reread` it.
-    func differences(with owners: [String: String], reread: () -> [String: DeviceReport]) -> [Obstacle] {
+    func differences(with owners: [String: String], reread: () -> [String: DeviceReport]) -> [DriverFinding] {
         var round = self
         var found = round.presentDifferences(with: owners)
         for _ in 1..<Self.rounds where !found.isEmpty {
@@ -69,13 +69,13 @@ struct DiskComparison {
         return found
     }
 
-    private func presentDifferences(with owners: [String: String]) -> [Obstacle] {
+    private func presentDifferences(with owners: [String: String]) -> [DriverFinding] {
         compare(since: marks(with: owners), mayLoseDisks: true, into: DiskVerdicts())
     }
 
-    /// With `mayLoseDisks`, a giver that can no longer read its disk is no obstacle: that is a reason for a rollback.
-    func compare(since marks: [String: DiskMark], mayLoseDisks: Bool, into verdicts: DiskVerdicts) -> [Obstacle] {
-        var obstacles: [Obstacle] = []
+    /// With `mayLoseDisks`, a giver that can no longer read its disk is no finding: that is a reason for a rollback.
+    func compare(since marks: [String: DiskMark], mayLoseDisks: Bool, into verdicts: DiskVerdicts) -> [DriverFinding] {
+        var findings: [DriverFinding] = []
         var views = Dictionary(uniqueKeysWithValues: disks.views)
         for subject in directSubjects where views[subject] == nil { views[subject] = [:] }
         (verdicts.confirmed, verdicts.refused, verdicts.proven) = ([], [], [])
@@ -97,17 +97,17 @@ struct DiskComparison {
             case .notCompared(let reason): verdicts.notCompared.append("not compared: \(subject), because \(reason)")
             case .refused(let found):
                 verdicts.refused.insert(subject)
-                obstacles += found.map { $0.lasting(Self.lag).found(by: .sameDisk) }
+                findings += found.map { $0.lasting(Self.lag).found(by: .sameDisk) }
             case .onVolume, .replicated: break
             }
         }
-        return obstacles
+        return findings
     }
 
     private enum Outcome {
         case same(giver: String, receivers: [String])
         case notCompared(because: String)
-        case refused([Obstacle])
+        case refused([DriverFinding])
         /// A logical volume is active on one side at most, so its physical volumes are compared instead.
         case onVolume
         /// DRBD gives each node a disk of its own, so its states are checked instead.
@@ -130,19 +130,21 @@ struct DiskComparison {
         if let mark, !givers.contains(mark.node) { return .notCompared(because: "\(mark.node) is fenced") }
         guard let (giver, original) = originals.first else {
             guard let mark, !mayLoseDisks else { return .notCompared(because: "no node that had it can read it") }
-            return .refused([Obstacle(.resource, node: mark.node, "can no longer read \(subject): check that disk")])
+            return .refused([
+                DriverFinding(.resource, node: mark.node, "can no longer read \(subject): check that disk")
+            ])
         }
         guard !readers.isEmpty else { return .notCompared(because: "no node that gets it can see it") }
-        let faults = readers.compactMap { node -> Obstacle? in
+        let faults = readers.compactMap { node -> DriverFinding? in
             let path = byNode[node]?.paths[0] ?? ""
             guard let seen = content(of: byNode[node], on: node) else {
-                return Obstacle(.resource, node: node, "cannot read \(subject) on \(path): check that disk")
+                return DriverFinding(.resource, node: node, "cannot read \(subject) on \(path): check that disk")
             }
             let text =
                 "does not see what \(giver) has written to \(subject), so its \(path) is a copy or a snapshot: "
                 + "map the disk of \(giver) to it"
             let isSame = originals.contains { $0.1 == seen } || changing[node]?.contains(path) == true
-            return isSame ? nil : Obstacle(.resource, node: node, text)
+            return isSame ? nil : DriverFinding(.resource, node: node, text)
         }
         guard faults.isEmpty else { return .refused(faults) }
         guard let mark else { return .notCompared(because: "it is not known to have changed just now") }

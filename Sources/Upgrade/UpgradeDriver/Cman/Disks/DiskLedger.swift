@@ -31,19 +31,25 @@ struct DiskProof: Codable, Sendable, Equatable {
     var waiver: Waiver { Waiver(.devicesKnown, saying: verdict == .unproved ? "same disks" : "copy removed", on: node) }
 
     /// Nil unless it keeps the services away.
-    var obstacle: Obstacle? {
+    var finding: DriverFinding? {
         let lack = "\(subject), so its \(path)"
         switch verdict {
         case .proved, .unknown, .waived: return nil
         case .copy:
             let text = "does not see what was just written to \(lack) is a copy or a snapshot: map the original to it"
-            return Obstacle(.resource, node: node, text).final.found(by: .sameDisk)
+            return DriverFinding(.resource, node: node, text).final.found(by: .sameDisk)
         case .formerCopy:
             let text = "has missed a write to \(lack) was a copy, and nothing shows that this has changed"
-            return Obstacle(.resource, node: node, text).final.offering(waiver, ": map the original to it, and pass")
+            return DriverFinding(.resource, node: node, text).final.offering(
+                waiver,
+                ": map the original to it, and pass"
+            )
         case .unproved:
             let text = "has not yet seen a write to \(lack) may be a copy"
-            return Obstacle(.resource, node: node, text).final.offering(waiver, ": check which disk it is, and pass")
+            return DriverFinding(.resource, node: node, text).final.offering(
+                waiver,
+                ": check which disk it is, and pass"
+            )
         }
     }
 }
@@ -103,7 +109,7 @@ extension CmanState {
     }
 
     /// For `status`. Each names the one command that lets Pacemaker use the node.
-    func problemsOfBans(owners: [String: String]) -> [Obstacle] {
+    func problemsOfBans(owners: [String: String]) -> [DriverFinding] {
         Dictionary(grouping: doubtsOfRing, by: \.node).sorted { $0.key < $1.key }.map { node, doubts in
             let users = Set(doubts.flatMap(\.users)).sorted()
             let isCopy = doubts.contains { $0.verdict != .unproved }
@@ -116,7 +122,7 @@ extension CmanState {
                 ? "once you know that it has the originals, run `ringbridge upgrade apply \(options)`"
                 : "map the original to it, and run `ringbridge upgrade apply`"
             let text = "\(fault), so a constraint keeps \(Phrase.shortList(users)) off it: \(remedy)"
-            return Obstacle(.ban, node: node, text)
+            return DriverFinding(.ban, node: node, text)
         }
     }
 

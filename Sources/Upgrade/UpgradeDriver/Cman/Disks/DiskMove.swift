@@ -20,7 +20,7 @@ extension Check {
         _ select: @escaping @Sendable (GateEvaluation, CmanState) throws -> [DiskProof]
     ) -> Check {
         sameDisk.variant(parts: [.devicesKnown]) {
-            try select($0, $0.sides.state).filter { includesUnproved || $0.verdict != .unproved }.compactMap(\.obstacle)
+            try select($0, $0.sides.state).filter { includesUnproved || $0.verdict != .unproved }.compactMap(\.finding)
         }
     }
 
@@ -70,19 +70,19 @@ extension DeviceChecks {
     }
 
     /// Why the receiver must not start the services, which have stopped.
-    func faults(of move: DiskMove, into verdicts: DiskVerdicts) -> [Obstacle] {
+    func faults(of move: DiskMove, into verdicts: DiskVerdicts) -> [DriverFinding] {
         let answers = reports(of: move, on: snapshot.state.newNodes.map(\.name))
         let names = move.services.map(\.name)
-        let remains = answers.obstacles { report in
+        let remains = answers.findings { report in
             snapshot.state.handovers(of: move.services).flatMap { snapshot.state.uses(of: $0, in: report) }
                 .filter { $0.service.map(names.contains) == true }.map {
-                    Obstacle(.resource, "still \($0.text): \($0.remedy)").lasting(HandoverChecks.lag)
+                    DriverFinding(.resource, "still \($0.text): \($0.remedy)").lasting(HandoverChecks.lag)
                         .found(by: .devicesReleased)
                 }
         }
         guard remains.isEmpty else { return remains }
         (verdicts.confirmed, verdicts.notCompared, verdicts.proofs) = ([], [], [])
-        return comparisons(of: move, in: answers.byNode).flatMap { comparison -> [Obstacle] in
+        return comparisons(of: move, in: answers.byNode).flatMap { comparison -> [DriverFinding] in
             let own = DiskVerdicts()
             let marks = snapshot.state.journal.failover.marks
             let faults = judge(comparison, since: marks, mayLoseDisks: false, needsProof: true, into: own)

@@ -120,8 +120,8 @@ extension CmanMethod {
 
     private func waiving(_ proofs: [DiskProof]) throws -> [DiskProof] {
         try proofs.map { proof in
-            guard let obstacle = proof.obstacle, options.accepted.covers(obstacle) else { return proof }
-            try driver.recordWaivers(of: [obstacle])
+            guard let finding = proof.finding, options.accepted.covers(finding) else { return proof }
+            try driver.recordWaivers(of: [finding])
             var waived = proof
             waived.verdict = .waived
             return waived

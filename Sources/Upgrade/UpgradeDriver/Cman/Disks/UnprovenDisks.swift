@@ -40,8 +40,8 @@ extension DiskChecks {
 /// The disks for which neither this move nor an earlier proof tells the original from a snapshot.
 extension DiskComparison {
     /// After the stop, and after every change that the move makes to the disks.
-    func unproven(by verdicts: DiskVerdicts) -> [Obstacle] {
-        var doubts: [Obstacle] = []
+    func unproven(by verdicts: DiskVerdicts) -> [DriverFinding] {
+        var doubts: [DriverFinding] = []
         for (subject, byNode) in disks.writableViews where !verdicts.refused.contains(subject) {
             let isChanged = verdicts.proven.contains(subject) || isProven(subject, byNode, by: verdicts.proven)
             // The other nodes of the giver's side may be the receivers of a later move.
@@ -65,11 +65,11 @@ extension DiskComparison {
     }
 
     /// The disks of `services`, whose stop will change nothing because they do not run.
-    func unproven(forStopped services: [CmanPlan.Service]) -> [Obstacle] {
+    func unproven(forStopped services: [CmanPlan.Service]) -> [DriverFinding] {
         let names = services.map(\.name)
         let unknown = services.flatMap { service in
             disks.state.unidentifiedMounts(of: service).map { mount in
-                Obstacle(
+                DriverFinding(
                     .resource,
                     "the disk of \(mount) is unknown, because \(service.name) has not been seen running"
                 )
@@ -110,10 +110,10 @@ extension DiskComparison {
         return DiskProof(node: node, subject: disk.subject, path: disk.paths[0], users: all, verdict: verdict)
     }
 
-    private func doubt(about subject: String) -> Obstacle {
+    private func doubt(about subject: String) -> DriverFinding {
         let text = "neither a write nor a WWID has shown that \(subject) is the same disk on all nodes"
         let waiver = Waiver(.devicesKnown, saying: "same disk \(subject.replacing("the ", with: ""))")
-        return Obstacle(.resource, text).final.offering(waiver, ": check that none has a copy, and pass")
+        return DriverFinding(.resource, text).final.offering(waiver, ": check that none has a copy, and pass")
     }
 
     /// A group without tags keeps its metadata. If it has a single disk, a change to any file system on it will do.

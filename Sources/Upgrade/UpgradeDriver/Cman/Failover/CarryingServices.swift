@@ -81,7 +81,7 @@ extension CmanMethod {
             }
             guard carried.insert(service.name).inserted else {
                 let text = "Pacemaker would move \(service.name) again, to \(way.receiver): check its constraints"
-                throw driver.failure(at: nil, nil, [Obstacle(.notMoved, text)])
+                throw driver.failure(at: nil, nil, [DriverFinding(.notMoved, text)])
             }
             // Any service of its handover may be colocated with it, or restart with it.
             let related = state.services(of: state.handovers(of: [service])).filter { owners[$0.name] != nil }
@@ -111,7 +111,9 @@ extension CmanPlan.Service {
 
 extension CmanSnapshot {
     /// By service, the node on which crm_simulate would run it after `changes`.
-    fileprivate func places(after changes: [CIBChange], on site: any UpgradeSite) throws(Obstacle) -> [String: String] {
+    fileprivate func places(after changes: [CIBChange], on site: any UpgradeSite) throws(DriverFinding) -> [String:
+        String]
+    {
         let after = try cluster.simulating(changes, on: site).after
         var places: [String: String] = [:]
         for service in state.cman.services {

@@ -28,7 +28,7 @@ extension Check {
         takeover.variant {
             let effect = try MoveEffect(of: changes, moving: service, to: node, on: $0.sides, site: $0.site)
             guard let objection = effect.objection else { return [] }
-            return [Obstacle(.preflight, "\(service.name) cannot move to \(node), because \(objection)").final]
+            return [DriverFinding(.preflight, "\(service.name) cannot move to \(node), because \(objection)").final]
         }
     }
 
@@ -48,8 +48,11 @@ extension Check {
             guard unstarted.isEmpty else { return unstarted }
             let owners = sides.owners
             return places.sorted { $0.key < $1.key }.filter { owners[$0.key] != $0.value }.map { service, node in
-                let obstacle = Obstacle(.notMoved, "Pacemaker has not moved \(service) to \(node): see `crm_mon -1rf`")
-                return transition == nil ? obstacle.lasting(HandoverChecks.lag) : obstacle
+                let finding = DriverFinding(
+                    .notMoved,
+                    "Pacemaker has not moved \(service) to \(node): see `crm_mon -1rf`"
+                )
+                return transition == nil ? finding.lasting(HandoverChecks.lag) : finding
             }
         }
     }
@@ -59,13 +62,13 @@ extension Check {
     }
 }
 
-extension Obstacle {
-    fileprivate static let moving = Obstacle(.notMoved, "Pacemaker is still moving resources: see `crm_mon -1rf`")
+extension DriverFinding {
+    fileprivate static let moving = DriverFinding(.notMoved, "Pacemaker is still moving resources: see `crm_mon -1rf`")
 }
 
 extension ClusterSnapshot {
     /// The resources that Pacemaker starts nowhere else, because they may still be active.
-    var failedStops: [Obstacle] {
+    var failedStops: [DriverFinding] {
         let failures = Set(nodesWithDC().first?.pacemaker.failures ?? [])
         return (instances ?? []).filter { failures.contains("\($0.resource)_stop_0 on \($0.node)") }.map {
             HandoverChecks.failedStop(of: $0.resource, on: $0.node).on($0.node)

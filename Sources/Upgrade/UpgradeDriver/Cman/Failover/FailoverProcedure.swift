@@ -63,12 +63,12 @@ struct FailoverProcedure {
     }
 
     /// After a failure or an interruption, runs the service on `holder`, which has its latest local files.
-    /// `obstacles` name the starts that have exceeded their limits.
-    func settling(on holder: String, isRunningThere: Bool, after obstacles: [Obstacle]) -> Step {
+    /// `findings` name the starts that have exceeded their limits.
+    func settling(on holder: String, isRunningThere: Bool, after findings: [DriverFinding]) -> Step {
         var step = step(.returnService, "run on \(holder)", to: holder)
         step.actions = isRunningThere ? [] : stopping
-        for obstacle in obstacles {
-            guard let resource = obstacle.starting, let node = obstacle.node,
+        for finding in findings {
+            guard let resource = finding.starting, let node = finding.node,
                 let owner = affected.first(where: { $0.resources.contains(resource) })
             else { continue }
             step.actions += [Action.send(.cman(.endStarts(group: owner.group)), to: .nodes([node]))]

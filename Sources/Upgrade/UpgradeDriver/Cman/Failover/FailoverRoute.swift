@@ -16,7 +16,7 @@ struct MoveEffect {
         to target: String,
         on sides: CmanSnapshot,
         site: any UpgradeSite
-    ) throws(Obstacle) {
+    ) throws(DriverFinding) {
         let before = sides.cluster.instances ?? []
         let (after, stopped) = try sides.cluster.simulating(changes, on: site)
         let others = sides.state.cman.services.filter { $0.name != service.name }
@@ -42,7 +42,7 @@ struct MoveEffect {
 
 extension ClusterSnapshot {
     /// Where the resources would run after `changes`, and which of them would stop on the way.
-    func simulating(_ changes: [CIBChange], on site: any UpgradeSite) throws(Obstacle) -> (
+    func simulating(_ changes: [CIBChange], on site: any UpgradeSite) throws(DriverFinding) -> (
         after: [ResourceInstance], stopped: Set<String>
     ) {
         guard let before = instances, let dc else { throw noDC }
@@ -67,7 +67,7 @@ struct FailoverRoute {
     var omissions: [String] = []
 
     /// Leaves out the nodes to which the service cannot move without harm.
-    mutating func simulate(on sides: CmanSnapshot, site: any UpgradeSite) throws(Obstacle) {
+    mutating func simulate(on sides: CmanSnapshot, site: any UpgradeSite) throws(DriverFinding) {
         interrupted = []
         isSimulated = true
         for node in targets {

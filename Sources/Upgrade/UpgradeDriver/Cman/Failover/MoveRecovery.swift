@@ -5,20 +5,20 @@ extension CmanMethod {
     /// For the service that an earlier run has left on its way.
     func endOpenMove() throws {
         guard let move = state.journal.failover.openMove, let procedure = procedure(for: move) else { return }
-        var obstacles: [Obstacle] = []
+        var findings: [DriverFinding] = []
         var holder = state.journal.failover.holder ?? move.start
         let enabled = driver.surveyCluster().nodesWithDC().first?.report.enabledResources
         let started = procedure.movers.filter { enabled?.isSuperset(of: $0.resources) != false }
         if let first = started.first {
             // A start that is under way gets its usual time. Clients may have written since.
             do { try driver.waitForGate(procedure.endOfStarts(of: started)) } catch let failure as DriverOutcome {
-                obstacles = failure.seen
+                findings = failure.seen
             }
             holder = sides(of: driver.surveyCluster()).owners[first.name] ?? holder
         }
         // The return erases these failures from Pacemaker's history.
-        for obstacle in obstacles { site.report(DriverEvent(event: .notice, time: site.now, text: obstacle.sentence)) }
-        try recover(by: procedure, on: holder, goesHome: move.origin == nil, after: obstacles)
+        for finding in findings { site.report(DriverEvent(event: .notice, time: site.now, text: finding.sentence)) }
+        try recover(by: procedure, on: holder, goesHome: move.origin == nil, after: findings)
     }
 
     func procedure(for move: FailoverMove) -> FailoverProcedure? {
@@ -70,11 +70,11 @@ extension CmanMethod {
         by procedure: FailoverProcedure,
         on holder: String,
         goesHome: Bool,
-        after obstacles: [Obstacle]
+        after findings: [DriverFinding]
     )
         throws
     {
-        try settle(procedure, on: holder, after: obstacles)
+        try settle(procedure, on: holder, after: findings)
         if goesHome, holder != procedure.home {
             do { try driver.run(procedure.returning(from: holder)) } catch var failure as DriverOutcome {
                 let failedStep = driver.currentStep
@@ -88,11 +88,11 @@ extension CmanMethod {
         try driver.run([procedure.clearing()])
     }
 
-    private func settle(_ procedure: FailoverProcedure, on holder: String, after obstacles: [Obstacle]) throws {
+    private func settle(_ procedure: FailoverProcedure, on holder: String, after findings: [DriverFinding]) throws {
         let owners = sides(of: driver.surveyCluster()).owners
         let isRunning = procedure.movers.allSatisfy { owners[$0.name] == holder }
         do {
-            try driver.run([procedure.settling(on: holder, isRunningThere: isRunning, after: obstacles)])
+            try driver.run([procedure.settling(on: holder, isRunningThere: isRunning, after: findings)])
         } catch var failure as DriverOutcome {
             let name = procedure.service.name
             let blocked = driver.surveyCluster().failedStops

@@ -36,7 +36,7 @@ extension CmanMethod {
         }
     }
 
-    func routes(on sides: CmanSnapshot) throws(Obstacle) -> [FailoverRoute] {
+    func routes(on sides: CmanSnapshot) throws(DriverFinding) -> [FailoverRoute] {
         var routes = sides.failoverRoutes
         guard nextPhase == nil, !options.accepted.contains(.takeover) else { return routes }
         for index in routes.indices { try routes[index].simulate(on: sides, site: site) }

@@ -2,7 +2,7 @@ import CmanTools
 import UpgradeModel
 
 /// Something that keeps a gate closed, or has made a step fail.
-package struct Obstacle: Error, Codable, Sendable, Hashable {
+package struct DriverFinding: Error, Codable, Sendable, Hashable {
     /// The kinds that `ringbridge status` does not have.
     package enum DriverKind: String, Codable, Sendable {
         case unreachable, locked, busy, preflight, link, wire, storage, outage, ban
@@ -85,15 +85,15 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
         text = problem.text
     }
 
-    static let earlierStep = Obstacle(
+    static let earlierStep = DriverFinding(
         .busy,
         "an earlier step is still running: wait for it, or run `ps axf` there to see what it waits for"
     )
 
     /// For a daemon whose tool has failed, or has not answered in time.
-    static func unknown(_ daemon: String, because reason: String) -> Obstacle {
+    static func unknown(_ daemon: String, because reason: String) -> DriverFinding {
         let remedy = "check that tool, or raise --query-timeout on a slow node"
-        return Obstacle(Problem(.unknown, "the state of \(daemon) is unknown (\(reason)): \(remedy)"))
+        return DriverFinding(Problem(.unknown, "the state of \(daemon) is unknown (\(reason)): \(remedy)"))
     }
 
     package var sentence: String { "\(node.map { "\($0): " } ?? "")\(text)" }
@@ -114,49 +114,49 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     }
 
     /// The same, for something that waiting does not change.
-    var final: Obstacle { lasting(0) }
+    var final: DriverFinding { lasting(0) }
 
     /// The same, but final and with the package, if a missing program is why there is no answer.
-    var notingMissingProgram: Obstacle {
+    var notingMissingProgram: DriverFinding {
         guard isMissingAnswer || check == .stopKnown, let explained = MissingProgram.explaining(text) else {
             return self
         }
-        var obstacle = self.final
-        obstacle.text = explained
-        return obstacle
+        var finding = self.final
+        finding.text = explained
+        return finding
     }
 
-    func lasting(_ seconds: Double) -> Obstacle {
-        var obstacle = self
-        obstacle.timeout = seconds
-        return obstacle
+    func lasting(_ seconds: Double) -> DriverFinding {
+        var finding = self
+        finding.timeout = seconds
+        return finding
     }
 
-    func about(_ service: String, brief: [String]? = nil) -> Obstacle {
-        var obstacle = self
-        obstacle.service = service
-        obstacle.brief = brief ?? self.brief
-        return obstacle
+    func about(_ service: String, brief: [String]? = nil) -> DriverFinding {
+        var finding = self
+        finding.service = service
+        finding.brief = brief ?? self.brief
+        return finding
     }
 
-    func on(_ node: String) -> Obstacle {
-        var obstacle = self
-        obstacle.node = node
-        return obstacle
+    func on(_ node: String) -> DriverFinding {
+        var finding = self
+        finding.node = node
+        return finding
     }
 }
 
-extension [Obstacle] {
+extension [DriverFinding] {
     /// Several checks report the same silent node. This keeps one report, with the shortest timeout.
-    var distinct: [Obstacle] {
-        var result: [Obstacle] = []
+    var distinct: [DriverFinding] {
+        var result: [DriverFinding] = []
         var positions: [String: Int] = [:]
-        for obstacle in self {
-            if let index = positions[obstacle.sentence] {
-                result[index].timeout = [result[index].timeout, obstacle.timeout].compactMap(\.self).min()
+        for finding in self {
+            if let index = positions[finding.sentence] {
+                result[index].timeout = [result[index].timeout, finding.timeout].compactMap(\.self).min()
             } else {
-                positions[obstacle.sentence] = result.count
-                result.append(obstacle)
+                positions[finding.sentence] = result.count
+                result.append(finding)
             }
         }
         return result
