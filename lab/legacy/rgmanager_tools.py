@@ -92,7 +92,7 @@ def _attributes(generation: Generation, name: str, group: Group) -> str:
 
 
 def clusvcadm(node: OldNode, option: str, name: str, target: str | None) -> Answer:
-    """`-d`, `-e`, or `-r` with a target (:157-233@2006, :348-455@cluster2)"""
+    """`-d`, `-e` with or without a target, or `-r` with one (:157-233@2006, :348-455@cluster2)"""
     if not node.cman.is_member:
         return NO_CMAN
     if node.generation is Generation.RHEL4:
@@ -102,8 +102,8 @@ def clusvcadm(node: OldNode, option: str, name: str, target: str | None) -> Answ
     name = name.removeprefix("service:")
     text = (
         f"Trying to relocate service:{name} to {target}..."
-        if target
-        else f"Local machine {ACTIONS[option]} service:{name}..."
+        if option == "-r"
+        else f"{f'Member {target}' if target else 'Local machine'} {ACTIONS[option]} service:{name}..."
     )
     if node.cman not in node.manager.daemons:
         return 1, f"{text}Could not connect to resource group manager\n"
@@ -123,8 +123,8 @@ def _kernel_clusvcadm(node: OldNode, option: str, name: str, target: str | None)
         return 1, f"Member {target} not in membership list\n"
     text = (
         f"Trying to relocate {name} to {target}..."
-        if target
-        else f"Member {_name(node.cman)} {ACTIONS[option]} {name}..."
+        if option == "-r"
+        else f"Member {target or _name(node.cman)} {ACTIONS[option]} {name}..."
     )
     if node.cman not in node.manager.active:
         return 1, f"{text}Could not connect to resource group manager!\n"
@@ -141,6 +141,9 @@ def _request(node: OldNode, option: str, name: str, target: str | None) -> Statu
         return Status.FAILURE
     if name not in manager.groups:
         return Status.NO_SERVICE
-    if target:
+    if option == "-d":
+        return manager.disable(name)
+    if option == "-r" and target:
         return manager.relocate(name, target)
-    return manager.disable(name) if option == "-d" else manager.enable(name, node.cman)
+    chosen = [cman for cman in manager.active if cman.host.name == target] if target else [node.cman]
+    return manager.enable(name, chosen[0]) if chosen else Status.FAILURE

@@ -35,8 +35,8 @@ def _answer(node: OldNode, words: list[str]) -> Answer | None:
             return rgmanager_tools.clustat(node)
         case ["clusvcadm", "-d" | "-e" as option, name]:
             return rgmanager_tools.clusvcadm(node, option, name, None)
-        case ["clusvcadm", "-r", name, "-m", target]:
-            return rgmanager_tools.clusvcadm(node, "-r", name, target)
+        case ["clusvcadm", "-r" | "-e" as option, name, "-m", target]:
+            return rgmanager_tools.clusvcadm(node, option, name, target)
         case ["pidof", name]:
             return (0, f"{SOME_PID}\n") if _runs(node, name) else NO_PROCESS
         case ["killall", "-9", name] if name == node.generation.manager and _runs(node, name):

@@ -5,7 +5,8 @@ package enum ShellChange: Codable, Sendable {
     case claim(takesOver: Bool)
     case relocate(service: String, to: String)
     case disable(service: String)
-    case enable(service: String)
+    /// Without a node, rgmanager tries the local one first. With central processing, it then chooses at random.
+    case enable(service: String, on: String? = nil)
     /// `lowersQuorum` is cman's `leave remove`.
     case stop([InitScript], CmanGeneration, lowersQuorum: Bool)
     case start([InitScript])
@@ -57,8 +58,7 @@ package enum ShellChange: Codable, Sendable {
         case .removeBootCheck: [BootCheck.removal]
         case .relocate(let service, let node): [ShellCommand(Shell.line(["clusvcadm", "-r", service, "-m", node]))]
         case .disable(let service): [ShellCommand(Shell.line(["clusvcadm", "-d", service]))]
-        case .enable(let service):
-            [ShellCommand(.cmanChanges, ["enable_service", service], text: Shell.line(["clusvcadm", "-e", service]))]
+        case .enable(let service, let node): [Self.enabling([service] + (node.map { ["-m", $0] } ?? []))]
         case .stop(let scripts, let generation, let lowersQuorum):
             scripts.map { ShellCommand.settingBoot(of: $0.rawValue, to: false) }
                 + scripts.reversed().flatMap { Self.stopping($0, generation, lowersQuorum: lowersQuorum) }
@@ -79,6 +79,10 @@ package enum ShellChange: Codable, Sendable {
         case .removeAddress(let address): [Self.removing(address)]
         case .release(let directories): [ShellCommand(Shell.line(["rm", "-rf"] + directories))]
         }
+    }
+
+    private static func enabling(_ words: [String]) -> ShellCommand {
+        ShellCommand(.cmanChanges, ["enable_service"] + words, text: Shell.line(["clusvcadm", "-e"] + words))
     }
 
     private static func running(_ script: InitScript, _ action: String) -> ShellCommand {

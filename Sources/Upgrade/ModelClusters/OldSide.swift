@@ -128,9 +128,11 @@ final class OldSide {
             stop(service.group)
             start(service.group, on: cluster[target])
         case .disable(let service): stop(service.group)
-        case .enable(let service):
+        case .enable(let service, let target):
             guard !unmanaged.contains(node.name) else { return false }
-            start(service.group, on: node)
+            // A random choice may fall on any other node.
+            let other = members.first { hasCentralProcessing && $0 !== node && !unmanaged.contains($0.name) }
+            start(service.group, on: target.map { cluster[$0] } ?? other ?? node)
         case .stop([.rgmanager], _, _):
             cluster.expect(node.active.isEmpty, else: "rgmanager stopped with a service")
             stopRgmanager(on: node)

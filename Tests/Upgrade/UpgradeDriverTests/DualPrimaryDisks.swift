@@ -102,7 +102,7 @@ final class DualPrimaryDisks {
         case .shell(.join): #expect(connected.contains(node.name), "a peer that reboots would wait for this copy")
         case .shell(.storage(.disconnect)): takeDown(on: node.name)
         case .shell(.disable("service:db")) where start == .service: takeDown(on: node.name)
-        case .shell(.enable("service:db")) where start == .service, .shell(.storage(.reconnect)):
+        case .shell(.enable("service:db", _)) where start == .service, .shell(.storage(.reconnect)):
             connected.insert(node.name)
             oldPrimaries.insert(node.name)
         case .shell(.storage(.setPrimary(true, _))):

@@ -48,6 +48,13 @@ import UpgradeModel
         }
     }
 
+    @Test func centralProcessingIsToldWhereAServiceMustStart() throws {
+        let shop = Self.shop(preferring: "n1", isCentral: true)
+        shop.cluster.plan.cman?.handovers[0].position = 2
+        #expect(try shop.handOver().reason == .pointOfNoReturn)
+        #expect(shop.cluster.journal.contains { $0.step == .carryService })
+    }
+
     @Test func aServiceWithoutDataIsLeftToItsManager() throws {
         let shop = Self.shop(preferring: "n2")
         shop.records.summary = LocalFileSummary(hasData: false)

@@ -34,7 +34,7 @@ service_starts() {
 # rgmanager starts a new service automatically, and aborts a request that arrives while it initialises it.
 enable_service() {
     local service="$1" refusal
-    clusvcadm -e "$service" && return
+    clusvcadm -e "$@" && return
     refusal=$?
     retry 10 service_starts || return $refusal
 }

@@ -111,8 +111,7 @@ extension CmanMethod {
         if let failure { throw failure }
     }
 
-    /// rgmanager first tries the node on which the command runs. With central processing, it chooses for itself, and an
-    /// rgmanager that has just started may not reach the one that decides.
+    /// With central processing, an rgmanager that has just started may not reach the one that decides.
     private func start(_ carried: Carried, on node: String) throws {
         let (service, move) = carried
         let isCentral = move.event == .join && service.failback?.followsEveryEvent == true
@@ -121,8 +120,9 @@ extension CmanMethod {
             let finding = DriverFinding(.outage, "rgmanager has not started \(service.name): read its log")
             return try $0.sides.oldOwner(of: service.name) == nil ? [finding] : []
         }
+        let enable = ShellChange.enable(service: cman.toolName(of: service), on: isFenced(node) ? nil : node)
         let actions: [Action] = [
-            .send(.shell(.enable(service: cman.toolName(of: service))), to: .nodes([sender])),
+            .send(.shell(enable), to: .nodes([sender])),
             .wait(GateDefinition(.recover, [started])), files(.settle, carried),
         ]
         do { try driver.run([step(.carryService, of: carried, actions)]) } catch {

@@ -145,7 +145,7 @@ package struct StepListing: Encodable, Sendable {
             let changes: [(ShellChange, node: String, data: String)] = [
                 (.relocate(service: name, to: move.receiver), move.giver, "no local data"),
                 (.disable(service: name), move.receiver, "local data to copy"),
-                (.enable(service: name), move.receiver, "local data to copy"),
+                (.enable(service: name, on: move.receiver), move.receiver, "local data to copy"),
             ]
             return changes.flatMap { change, node, data in
                 list(.shell(change), .nodes, [node]).map {
