@@ -48,12 +48,14 @@ def apply_each(examiner: Examiner) -> None:
 
 def kill_driver_at_last_join(examiner: Examiner) -> None:
     """The last node has joined Pacemaker, and the driver has not ended its upgrade."""
-    _kill_driver_at_join(examiner, _install_last_node(examiner, has_snapshot=False))
+    _kill_driver_at_join(examiner, _install_last_node(examiner))
 
 
 def kill_driver_beside_snapshot(examiner: Examiner) -> None:
-    """The same, with a snapshot on that node."""
-    _kill_driver_at_join(examiner, _install_last_node(examiner, has_snapshot=True))
+    """The same, while an upgraded node has a snapshot. A node that has one at its own join is not let in."""
+    node = _install_last_node(examiner)
+    examiner.give_snapshot(examiner.site.nodes["ash"])
+    _kill_driver_at_join(examiner, node)
 
 
 def boot_fenced_node(examiner: Examiner) -> None:
@@ -73,16 +75,15 @@ def boot_fenced_node(examiner: Examiner) -> None:
     require(_watch(examiner, lambda: _is_member(last), RECOVERY_TIME), f"{last.name} runs no rgmanager after its boot")
     _watch(examiner, lambda: False, _AUTOSTART_TIME)
     # A start that fails at the address has already mounted the disk.
-    require(f"service:{TILL.name}" not in log.read_text(), f"{last.name} has tried to start the till")
+    has_tried = any("rgmanager[" in line and f"service:{TILL.name}" in line for line in log.read_text().splitlines())
+    require(not has_tried, f"{last.name} has tried to start the till")
     examiner.check(f"the boot of {last.name}")
 
 
-def _install_last_node(examiner: Examiner, *, has_snapshot: bool) -> Container:
+def _install_last_node(examiner: Examiner) -> Container:
     site = examiner.site
     administrator.expect(result := administrator.upgrade(site, _LAST_NODE), "waiting", _LAST_NODE)
     node = administrator.waiting_node(site, result)
-    if has_snapshot:
-        examiner.give_snapshot(node)
     site.reinstall(node)
     administrator.prepare(site, node.name)
     return node

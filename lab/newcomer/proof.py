@@ -39,6 +39,7 @@ _LAST_NODE = _command("the last node", "apply --past-point-of-no-return", "upgra
 _FAILOVER_TEST = _command("the failover test", "apply --test-failover", "upgraded")
 _END = (_command("the end", "finish", "finished"), Examiner.check_archive)
 _FAILBACK = Domain(fails_back=True)
+_OAK_LAST = Domain({"elm": 1, "ash": 2, "oak": 3})
 _EQUALS = {"oak": 1, "elm": 1, "ash": 1}
 
 CASES = {
@@ -56,7 +57,7 @@ CASES = {
     "faults-first-node": Case((TILL,), (*_THERE[:2], faults.apply_each)),
     "faults-last-old-node": Case((TILL,), (*_THERE, faults.apply_each)),
     "faults-failback": Case((TILL,), (*_THERE, faults.kill_driver_at_last_join, faults.apply_each), _FAILBACK),
-    "faults-snapshot": Case((TILL,), (*_THERE, faults.kill_driver_beside_snapshot, faults.apply_each)),
+    "faults-snapshot": Case((TILL,), (*_THERE, faults.kill_driver_beside_snapshot, faults.apply_each), _OAK_LAST),
     "faults-fenced-node": Case((TILL,), (*_THERE[:2], faults.boot_fenced_node)),
     "by-hand": Case((TILL, SAFE), (by_hand.serve,)),
 }
