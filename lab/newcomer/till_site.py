@@ -3,6 +3,7 @@
 import random
 import re
 import shutil
+from collections import deque
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -19,6 +20,7 @@ UNRELATED_FILE = "/srv/exports/dump"
 """Only the first node to be erased has it, and no service uses it."""
 _UNRELATED_MEBIBYTES = 300
 _DETACH_TIME = 30
+_REST_TIME = 15
 
 
 class Domain(NamedTuple):
@@ -67,6 +69,22 @@ class TillSite(CmanSite):
         backup.rename(node.root)
         del node.attached["/media/packages"]
         self._boot(node)
+
+    def _start_clients(self) -> None:
+        if self._domain.is_central:
+            self._await_rest()
+        super()._start_clients()
+
+    def _await_rest(self) -> None:
+        """With central processing, rgmanager moves the services once for each node that has joined."""
+        owners: deque[Container | None] = deque(maxlen=_REST_TIME)
+
+        def is_at_rest() -> bool:
+            owners.append(owner := self.owner())
+            return owner is not None and owners.count(owner) == _REST_TIME
+
+        if not wait_until(is_at_rest, 12 * _REST_TIME, period=1):
+            raise LaboratoryError("rgmanager keeps moving the till")
 
     def owner(self) -> Container | None:
         """The node that has the till's address."""
