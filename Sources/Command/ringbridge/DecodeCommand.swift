@@ -94,15 +94,18 @@ struct DecodeCommand: ParsableCommand {
             try run.end()
         } catch is StandardOutput.Closed {
             // The reader has closed the pipe, as `head` does. A check that was cut short has not passed.
+            try run.file?.flush()
             if let crossing { throw ExitCode(crossing.verdict == .bad ? 1 : 2) }
             return
         } catch {
             // Print the packets that were decoded before reporting the error.
+            try? run.file?.flush()
             try run.end()
             run.file?.warnOfEncryptedPackets()
             input.reportOtherFailures()
             throw error
         }
+        try run.file?.flush()
         try run.file?.finish()
         switch crossing?.verdict {
         case .bad: throw ExitCode(1)
@@ -202,6 +205,7 @@ private struct DecodeRun {
     }
 
     mutating func flush() throws {
+        try file?.flush()
         renderer?.pause(to: &output.text)
         try output.flush()
     }

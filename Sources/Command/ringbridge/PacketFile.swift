@@ -27,6 +27,14 @@ final class PacketFile {
         if decrypts { try frames.withFrame(for: packet, dissection) { try write($0) } } else { try write(packet) }
     }
 
+    func flush() throws(CaptureError) {
+        switch writer {
+        case .pcap(let writer): try writer.flush()
+        case .pcapng(let writer): try writer.flush()
+        case nil: break
+        }
+    }
+
     /// Reports what was decrypted, and fails if no key has fitted.
     func finish() throws {
         guard decrypts else { return }
@@ -59,10 +67,17 @@ final class PacketFile {
     }
 
     private func open(linkType: LinkType) throws(CaptureError) -> Writer {
+        // A live packet cannot be read again if the process is killed.
+        let isLive = source is LiveCapture || source is LiveCaptures
         if source is LiveCaptures || path.hasSuffix(".pcapng") {
-            return .pcapng(try decrypts ? PcapngWriter(privatePath: path) : PcapngWriter(path: path))
+            let writer = try decrypts ? PcapngWriter(privatePath: path) : PcapngWriter(path: path)
+            writer.isBuffered = !isLive
+            return .pcapng(writer)
         }
-        guard decrypts else { return .pcap(try CaptureWriter(path: path, linkType: linkType)) }
-        return .pcap(try CaptureWriter(privatePath: path, linkType: linkType))
+        let writer =
+            try decrypts
+            ? CaptureWriter(privatePath: path, linkType: linkType) : CaptureWriter(path: path, linkType: linkType)
+        writer.isBuffered = !isLive
+        return .pcap(writer)
     }
 }

@@ -8,6 +8,8 @@ public final class CaptureWriter {
     public let path: String
     /// The link layer of all its frames.
     public let linkType: LinkType
+    /// Saves a system call for each packet. The caller must then call `flush`, which reports the errors.
+    package var isBuffered = false
 
     private let handle: OpaquePointer
     private let dumper: OpaquePointer
@@ -94,11 +96,13 @@ public final class CaptureWriter {
         header.caplen = UInt32(frame.bytes.count)
         header.len = UInt32(originalLength)
         pcap_dump(UnsafeMutableRawPointer(dumper).assumingMemoryBound(to: UInt8.self), &header, frame.bytes)
-        try flush()
+        if !isBuffered || hasFailed { try flush() }
     }
 
-    private func flush() throws(CaptureError) {
-        guard pcap_dump_flush(dumper) == 0 else {
+    private var hasFailed: Bool { ferror(pcap_dump_file(dumper)) != 0 }
+
+    package func flush() throws(CaptureError) {
+        guard pcap_dump_flush(dumper) == 0, !hasFailed else {
             throw CaptureError(path: path, reason: String(cString: strerror(errno)))
         }
     }

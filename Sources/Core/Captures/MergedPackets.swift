@@ -112,7 +112,9 @@ extension CaptureFile {
             throw CaptureError(path: output, reason: "there are no captures to merge")
         }
         let writer = try CaptureWriter(path: output, linkType: linkType)
+        writer.isBuffered = true
         let merged = MergedPackets(readers)
         while let packet = try merged.next() { try writer.write(packet) }
+        try writer.flush()
     }
 }

@@ -4,15 +4,19 @@ import WireFormat
 /// Writes packets of several interfaces into a pcapng file, which names the interface of each. Writes are unbuffered.
 public final class PcapngWriter {
     public let path: String
+    /// Saves a system call for each packet. The caller must then call `flush`, which reports the errors.
+    package var isBuffered = false
 
     private let descriptor: Int32
-    private var block: [UInt8] = []
+    /// Those that have not been written yet.
+    private var blocks: [UInt8] = []
     private var frame = DatagramFrame()
     /// The interfaces already described in the file, with their numbers.
     private var numbers: [CaptureInterface: UInt32] = [:]
 
     /// Times are counted in nanoseconds: units of 10⁻⁹ s (if_tsresol, section 4.2).
     private static let resolution: [UInt8] = [9]
+    private static let bufferSize = 1 << 16
 
     /// Creates or truncates the file `path`.
     public init(path: String) throws(CaptureError) {
@@ -30,7 +34,7 @@ public final class PcapngWriter {
     }
 
     private func beginSection() throws(CaptureError) {
-        try write(PcapngBlockType.sectionHeader, PcapngSectionHeader.size) { block in
+        try write(PcapngBlockType.sectionHeader) { block in
             let header = PcapngSectionHeader(magic: PcapngSectionHeader.magic, majorVersion: 1, sectionLength: -1)
             block.append(header, PcapngSectionHeader.size)
         }
@@ -44,7 +48,7 @@ public final class PcapngWriter {
         interface.linkType = packet.linkType
         let number = try number(of: interface)
         let time = UInt64(clamping: packet.time)
-        try write(PcapngBlockType.enhancedPacket, PcapngEnhancedPacket.size + packet.bytes.count) { block in
+        try write(PcapngBlockType.enhancedPacket) { block in
             let header = PcapngEnhancedPacket(
                 interface: number,
                 timeHigh: UInt32(truncatingIfNeeded: time >> 32),
@@ -92,7 +96,7 @@ public final class PcapngWriter {
     private func number(of interface: CaptureInterface) throws(CaptureError) -> UInt32 {
         if let number = numbers[interface] { return number }
         let number = UInt32(numbers.count)
-        try write(PcapngBlockType.interface, PcapngInterfaceDescription.size + interface.name.utf8.count) { block in
+        try write(PcapngBlockType.interface) { block in
             let description = PcapngInterfaceDescription(
                 linkType: UInt16(truncatingIfNeeded: interface.linkType.fileNumber),
                 snapLength: UInt32(clamping: interface.snapLength)
@@ -109,21 +113,25 @@ public final class PcapngWriter {
     }
 
     /// Writes a block of `type` whose body `build` appends.
-    private func write(_ type: UInt32, _ room: Int, _ build: (inout [UInt8]) -> Void) throws(CaptureError) {
-        block.removeAll(keepingCapacity: true)
-        block.reserveCapacity(room + 64)
-        block.append(PcapngBlockHeader(type: type), PcapngBlockHeader.size)
-        build(&block)
-        block.fillWord()
-        let length = UInt32(block.count + CaptureNumber.size)
-        block.append(CaptureNumber(value: length), CaptureNumber.size)
+    private func write(_ type: UInt32, _ build: (inout [UInt8]) -> Void) throws(CaptureError) {
+        let start = blocks.count
+        blocks.append(PcapngBlockHeader(type: type), PcapngBlockHeader.size)
+        build(&blocks)
+        blocks.fillWord()
+        let length = UInt32(blocks.count - start + CaptureNumber.size)
+        blocks.append(CaptureNumber(value: length), CaptureNumber.size)
         // Fill in the length in the block's header, which was not known when the header was written.
         for index in 0..<CaptureNumber.size {
-            block[CaptureNumber.size + index] = UInt8(truncatingIfNeeded: length >> (8 * index))
+            blocks[start + CaptureNumber.size + index] = UInt8(truncatingIfNeeded: length >> (8 * index))
         }
+        if !isBuffered || blocks.count >= Self.bufferSize { try flush() }
+    }
+
+    package func flush() throws(CaptureError) {
+        defer { blocks.removeAll(keepingCapacity: true) }
         var written = 0
-        while written < block.count {
-            let count = block.withUnsafeBytes {
+        while written < blocks.count {
+            let count = blocks.withUnsafeBytes {
                 Glibc.write(descriptor, $0.baseAddress.map { $0 + written }, $0.count - written)
             }
             if count > 0 {

@@ -76,6 +76,26 @@ import WireFormat
         #expect(compared > 100)
     }
 
+    @Test func aBufferChangesNoByteOfAFile() throws {
+        let peer = try endpoint("10.0.0.1:1")
+        let files = try [false, true].map { isBuffered in
+            let pcap = try CaptureWriter(path: folder.file("a.pcap"))
+            let pcapng = try PcapngWriter(path: folder.file("a.pcapng"))
+            (pcap.isBuffered, pcapng.isBuffered) = (isBuffered, isBuffered)
+            for size in 0..<1000 {
+                try [UInt8](repeating: UInt8(size % 256), count: size).withUnsafeBytes {
+                    try pcap.write($0, from: peer, to: peer, time: Int64(size))
+                    try pcapng.write($0, from: peer, to: peer, time: Int64(size))
+                }
+            }
+            try pcap.flush()
+            try pcapng.flush()
+            #expect(try CaptureFile.datagrams(atPath: pcapng.path).map(\.payload.count) == Array(0..<1000))
+            return [folder.bytes(of: "a.pcap"), folder.bytes(of: "a.pcapng")]
+        }
+        #expect(files[0] == files[1])
+    }
+
     @Test func mergeOrdersByTime() throws {
         let first = try CaptureWriter(path: folder.file("a.pcap"))
         let second = try CaptureWriter(path: folder.file("b.pcap"))
