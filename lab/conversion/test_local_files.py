@@ -28,7 +28,7 @@ ENTRY = 'for top in var opt; do mount --bind "$0/$top" /$top || exit; done; exec
 DATA, QUEUE, PROGRAM = "/var/lib/till", "/var/spool/till", "/opt/till"
 LEDGER = f"{DATA}/ledger"
 REQUEST = ("name=service:till", f"tree={DATA}", f"tree={PROGRAM}", f"tree={QUEUE}", f"queue={QUEUE}")
-NAMES = ("a", "b", "c d", "%20", "e\n", "-é", os.fsdecode(b"\xff"), "\\101")
+NAMES = ("a", "b", "c d", "%20", "e\n", "-é", os.fsdecode(b"\xff"), "\\101", "log", "redo.log", "1.pid", "a.sock")
 ACTIONS = ("write", "write", "write", "patch", "mode", "owner", "acl", "acl", "remove", "directory", "link", "rename")
 MIB = 1 << 20
 
@@ -275,6 +275,43 @@ class LocalFileTests(WithPython3):
         for options in ((), (), ("last=yes",)):
             carry(new, old, *options)
         self.assertEqual(old.state(), new.state())
+
+    def test_no_name_keeps_data_from_moving(self) -> None:
+        names = ("log", "logs/redo01.log", "logs/ib_logfile0", "logs/a.out", "logs/logs", "b.sock", "1.pid", "2.pid")
+        old, new = self.pair({})
+        for giver, receiver in ((old, new), (new, old)):
+            for name in names:
+                giver.put(f"{DATA}/{name}", f"1\n{giver.system}")
+            carry(giver, receiver, "last=yes")
+            self.assertEqual(receiver.state(), giver.state())
+
+    def test_a_pid_file_stays_even_if_the_stop_leaves_it(self) -> None:
+        old, new = self.pair({})
+        daemon = ("sh", "-c", f'sleep 60 & echo $! > {DATA}/till.pid; "$@"', "-")
+        new.run("do=receive", data=old.run("do=send", data=new.run("do=list"), before=daemon))
+        carry(old, new, "last=yes")
+        self.assertFalse(new.path(f"{DATA}/till.pid").exists())
+
+    def test_a_later_record_may_have_another_kind_of_file_at_a_path(self) -> None:
+        def make(node: Node, kind: str) -> None:
+            path = node.path(f"{DATA}/flip")
+            shutil.rmtree(path) if path.is_dir() and not path.is_symlink() else path.unlink(missing_ok=True)
+            if kind == "link":
+                path.symlink_to("..")
+            else:
+                node.put(f"{DATA}/flip" + "/in/side" * (kind == "directory"), kind)
+
+        old, new = self.pair({})
+        for kind in ("directory", "file", "directory", "link", "file", "link", "directory"):
+            make(old, kind)
+            # Each run has the same pid here, so only the time tells their directories for replaced files apart.
+            time.sleep(1)
+            with tarfile.open(new.path("/var/files.tar"), "w") as archive:
+                archive.add(old.path(DATA), f".{DATA}")
+            update = [sys.executable, "-B", str(SCRIPTS / "new_files.py"), "update", DATA]
+            new.enter(update, new.path("/var/files.tar").read_bytes())
+            self.assertEqual(new.state(), old.state())
+        self.assertEqual(new.kept(), {b"directory", b"file"})
 
     def test_another_service_keeps_its_files_in_a_common_tree(self) -> None:
         old, new = self.pair({f"{PROGRAM}/ours": "1", f"{PROGRAM}/theirs": "1"})

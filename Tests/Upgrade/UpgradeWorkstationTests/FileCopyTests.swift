@@ -54,6 +54,18 @@ import UpgradeDriver
         #expect(shop.oak["/var/lib/till/ledger"] == "1\n2\n3\n4\n")
     }
 
+    @Test func dataWithTheNameOfALogIsRecordedAndCopied() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must("put /var/lib/redo/logs/redo01.log 1; echo REDO=/var/lib/redo/logs >> /etc/sysconfig/till")
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        #expect(shop.new["/var/lib/redo/logs/redo01.log"] == "1\n")
+        let giver = try #require(try shop.across.localFiles(of: Self.service)?.lastOwner)
+        try shop.oak.must("echo 2 >> /var/lib/redo/logs/redo01.log; : > /boot.sh")
+        _ = try shop.across.copyFiles(of: Self.service, from: giver, to: new, isLast: true)
+        #expect(shop.new["/var/lib/redo/logs/redo01.log"] == "1\n2\n")
+    }
+
     @Test func theQueueOfALostNodeComesFromItsRecord() throws {
         let shop = try RecordedShop()
         try shop.oak.must("put /var/spool/till/first 1; echo QUEUE=/var/spool/till >> /etc/sysconfig/till")

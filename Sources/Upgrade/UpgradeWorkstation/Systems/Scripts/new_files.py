@@ -140,6 +140,19 @@ class Restoration:
         status = os.lstat(path)
         os.lchown(self.copies + path, status.st_uid, status.st_gid)
 
+    def clear(self, path: str) -> None:
+        """Sets a file of ours aside, or a directory with all that is in it."""
+        found = list(os.walk(path, topdown=False)) if fingerprint(path) == DIRECTORY else []
+        for each in [f"{top}/{name}" for top, directories, files in found for name in files + directories] + [path]:
+            if os.path.isdir(each) and not os.path.islink(each):
+                os.rmdir(each)
+                continue
+            if os.path.isfile(each) or os.path.islink(each):
+                self.set_aside(each)
+                self.written.append(each)
+            os.remove(each)
+        self.ledger.files = {name: value for name, value in self.ledger.files.items() if not is_within(name, [path])}
+
     def restore(self, packed: IO[bytes], trees: Dict[str, bool]) -> None:
         stock = set(self.options.stock)
         present = set()
@@ -165,6 +178,10 @@ class Restoration:
     ) -> None:
         current = fingerprint(path)
         ours = self.ledger.files.get(path)
+        is_of_other_kind = current == ours and (current == DIRECTORY) != member.isdir()
+        if is_of_other_kind and not any(is_within(name, [path]) for name in self.busy):
+            self.clear(path)
+            current, ours = "", None
         if current and not ours and is_default:
             return
         # The administrator may have removed it.

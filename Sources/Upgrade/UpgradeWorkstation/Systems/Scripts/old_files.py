@@ -1,5 +1,6 @@
 """Walks the local files of an old node. As a program, it packs the trees in its arguments to standard output."""
 
+import errno
 import grp
 import os
 import pwd
@@ -11,21 +12,26 @@ import time
 import zlib
 
 from node_text import digest, encode, names_in, read, say, sections
-from path_kinds import COMMON, DISPOSABLE, HOLDING
+from path_kinds import COMMON, HOLDING
 
 FOREIGN_TYPES = re.compile("nfs|cifs|smb|gfs|ocfs|fuse\\.|autofs")
 # GNU tar's status if a file has changed while it was read.
 TAR_SAW_CHANGE = 1
-# A service may remove a file meanwhile, but any other file that tar cannot read is a failure.
+# A service may remove or replace a file meanwhile, but any other file that tar cannot read is a failure.
 TAR = """exec 3>&1
 errors=$(LC_ALL=C tar -C / --ignore-failed-read --no-recursion --null -T - -cf - 2>&1 >&3)
 status=$?
-printf '%s\\n' "$errors" | grep -E ': (Cannot |Read error)' | grep -v ': No such file or directory$' >&2 && exit 2
+printf '%s\\n' "$errors" | grep -E ': (Cannot |Read error)' |
+    grep -vE ': (No such file or directory|Not a directory|Too many levels of symbolic links)$' |
+    grep -v 'Cannot readlink: Invalid argument$' >&2 && exit 2
 [ $status -le 1 ] || printf '%s\\n' "$errors" >&2
 exit $status"""
 UNLIMITED = 1 << 30
 # The version of a larger tree comes from its files' times, so that a survey does not read it.
 LARGEST_READ = 256 << 20
+# In seconds, how soon after its start a daemon writes its pid file, and how imprecise those two times are.
+PID_FILE_DELAY = 60
+TIME_ERROR = 2
 OWNERS = {}  # type: dict[tuple[int, int], list[str]]
 
 
@@ -63,13 +69,30 @@ def walk(top, skipped, limit):
     return found
 
 
+def is_gone(error):
+    # type: (object) -> bool
+    """Whether a running service may have removed or replaced the file."""
+    return getattr(error, "errno", None) in (errno.ENOENT, errno.ENOTDIR, errno.EISDIR, errno.ELOOP, errno.EINVAL)
+
+
+def is_pid_file(path, status):
+    # type: (str, os.stat_result) -> bool
+    """Data may have such a name too, so the file must name a process that had just started when it was written."""
+    number = path.endswith(".pid") and re.match(r"\s*(\d+)\s*(\n|$)", read(path, 64))
+    fields = number and number.group(1) != "1" and read("/proc/%s/stat" % number.group(1)).split(") ")[-1].split()
+    if not fields:
+        return False
+    age = float(read("/proc/uptime").split()[0]) - float(fields[19]) / os.sysconf("SC_CLK_TCK")
+    return -TIME_ERROR <= status.st_mtime - (time.time() - age) <= PID_FILE_DELAY
+
+
 def worth_saving(entries):
     # type: (list[tuple[str, os.stat_result]]) -> list[tuple[str, os.stat_result]]
     return [
         (path, status)
         for path, status in entries
         if stat.S_IFMT(status.st_mode) in (stat.S_IFDIR, stat.S_IFLNK)
-        or (stat.S_ISREG(status.st_mode) and not DISPOSABLE.match(path))
+        or (stat.S_ISREG(status.st_mode) and not is_pid_file(path, status))
     ]
 
 
@@ -109,7 +132,7 @@ def version(entries):
             elif stat.S_ISLNK(status.st_mode):
                 lines.append(os.readlink(path))
         except EnvironmentError:
-            if os.path.exists(path):
+            if not is_gone(sys.exc_info()[1]):
                 raise
     return "%d-%d" % (size(entries), zlib.crc32(encode("\n".join(lines))) % 2**32)
 

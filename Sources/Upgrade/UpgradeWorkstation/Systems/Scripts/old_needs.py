@@ -30,14 +30,21 @@ OTHER_COMMAND = re.compile(r"""(?:\[|(?:system|open|exec)\()\s*["']([\w.-]+)["' 
 RELATIVE_INCLUDE = re.compile(r"""(?im)^[ \t]*!?include\w*[ \t=]+["']?(\w[^\s"';]*)""")
 IMPORT = re.compile(r"(?m)^[ \t]*(?:import|from|use|require) +([\w:, ]+)")
 LOCALE = re.compile(r"\b[a-z]{2,3}_[A-Z]{2}\.(?:UTF|utf|ISO|iso|EUC|euc)[\w-]+")
+# In a service's settings, these are names of a pid file and of a socket.
+ENDPOINT = re.compile(r".*\.(pid|sock)$")
+
+
+def may_hold_data(path):
+    # type: (str) -> bool
+    return os.path.isdir(path) or (os.path.isfile(path) and not path.endswith(".pid"))
 
 
 def may_become_data(path):
     # type: (str) -> bool
     parent = os.path.dirname(path)
-    if os.path.exists(path) or not os.path.isdir(parent) or not is_printable(path) or re.search(r"[$*?%]|log$", path):
+    if os.path.exists(path) or not os.path.isdir(parent) or not is_printable(path) or re.search(r"[$*?%]", path):
         return False
-    if [kind for kind in (RUNTIME, DISPOSABLE, DISTRIBUTION, SETTINGS) if kind.match(path)]:
+    if [kind for kind in (RUNTIME, DISPOSABLE, ENDPOINT, DISTRIBUTION, SETTINGS) if kind.match(path)]:
         return False
     return not COMMON.match(parent) or parent in ("/srv", "/var/lib", "/var/local", "/var/spool")
 
@@ -153,7 +160,7 @@ class Needs:
                     self.edited[path] = None
             if is_program and not BASE.match(self.packages.owner(path)) and re.search("bin/|libexec/", given):
                 self.programs[os.path.normpath(given)] = True
-        elif RUNTIME.match(path) or DISPOSABLE.match(path) or not (os.path.isfile(path) or os.path.isdir(path)):
+        elif RUNTIME.match(path) or DISPOSABLE.match(path) or not may_hold_data(path):
             self.place(path)
             if path in self.named_by and may_become_data(path):
                 self.expected[path] = None
@@ -266,8 +273,8 @@ class Needs:
 
     def output(self, path):
         # type: (str) -> None
-        """A file that is open only for writing is a log, or else a journal that has the application's data."""
-        if re.search(r"(log|\.out|\.err)$", path):
+        """A file that is open only for writing may be a journal with the application's data, whatever its name."""
+        if DISPOSABLE.match(path) or RUNTIME.match(path):
             self.place(path)
         else:
             self.name(path, True)

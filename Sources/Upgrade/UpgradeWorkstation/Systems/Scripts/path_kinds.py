@@ -41,8 +41,8 @@ COMMON = re.compile(
 )
 DISTRIBUTION = _trees(r"/(s?bin|lib|lib32|lib64) /usr(?!/local(/|$))")
 RUNTIME = _trees("/run /var/run /var/lock")
-# A program fills these again, but may be unable to create them.
-DISPOSABLE = _trees(r"/var/(cache|tmp) /var/log .*/logs?$ .*/logs?/[^/]*([._-]log|\.out)[^/]*$ .*\.(pid|sock)$")
+# A program fills these again, but may be unable to create them. Elsewhere, a log may well be a database's journal.
+DISPOSABLE = _trees("/var/(cache|log|tmp)")
 INIT_FUNCTIONS = re.compile(r".*/init\.d/functions$")
 SETTINGS = re.compile(r".*(/(etc|conf|config)/|\.(conf|cnf|cf|cfg|ini|env|properties|ora|ya?ml|sh)$)")
 # On a file system other than that of /var/lib, it has the drafts and the files that a copy has replaced.
