@@ -66,6 +66,23 @@ import UpgradeDriver
         #expect(shop.new["/var/lib/redo/logs/redo01.log"] == "1\n2\n")
     }
 
+    @Test(arguments: [false, true]) func logsDoNotDecideWhoseSettingsANodeGets(hasOwn: Bool) throws {
+        let shop = try RecordedShop()
+        try shop.oak.must(
+            """
+            put /opt/till/logs/till.log /opt/unused/file; echo LOG=/opt/till/logs/till.log >> /etc/sysconfig/till
+            sed -i 's|3<> |4>> /opt/till/logs/till.log &|' /boot.sh
+            """
+        )
+        try shop.elm.must("put /opt/till/logs/till.log elm; put /opt/till/prices \(hasOwn ? 7 : 1)")
+        try #require(try shop.record() == [:])
+        try shop.oak.must("put /opt/till/prices 2")
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        #expect(shop.new["/opt/till/prices"] == (hasOwn ? "7\n" : "2\n"))
+        #expect(shop.new["/opt/unused/file"] == nil)
+    }
+
     @Test func theQueueOfALostNodeComesFromItsRecord() throws {
         let shop = try RecordedShop()
         try shop.oak.must("put /var/spool/till/first 1; echo QUEUE=/var/spool/till >> /etc/sysconfig/till")

@@ -36,11 +36,11 @@ struct NodeNeeds {
         var chosen: [String: Copy] = [:]
         for tree in own?.trees ?? [] { chosen[tree.path] = Copy(tree: tree, source: node) }
         for tree in owners?.trees ?? [] {
-            let versions = [tree.version] + records.values.flatMap { $0.history[tree.path] ?? [] }
+            let versions = [tree.edition] + records.values.flatMap { $0.history[tree.path] ?? [] }
             // A node that has run the service is among the owners, but may have settings that are only its own.
             let isOwn = chosen[tree.path].map { copy in
-                versions.count { $0 == copy.tree.version }
-                    <= (records[node]?.history[tree.path]?.contains(copy.tree.version) == true ? 1 : 0)
+                versions.count { $0 == copy.tree.edition }
+                    <= (records[node]?.history[tree.path]?.contains(copy.tree.edition) == true ? 1 : 0)
             }
             if isOwn == true, !tree.isState, !service.isQueue(tree.path) {
                 deviations.append(tree.path)

@@ -4,9 +4,13 @@ struct SystemSurvey: Codable, Sendable {
     struct Tree: Codable, Sendable, Hashable {
         var path: String
         var version: String
-        /// Whether the service writes to it.
+        /// Nil if it has no log.
+        var versionWithoutLogs: String?
+        /// Whether the service writes more than logs to it.
         var isState: Bool
 
+        /// Equal on two nodes that differ only in their logs.
+        var edition: String { versionWithoutLogs ?? version }
         /// In bytes.
         var size: Int { min(Int(version.prefix { $0 != "-" }) ?? 0, 1 << 50) }
     }
@@ -165,8 +169,8 @@ struct SystemRecord: Codable, Sendable {
             }
             guard running.contains(name) else { continue }
             ranAt[name] = time
-            for tree in service.trees where history[tree.path]?.contains(tree.version) != true {
-                history[tree.path] = history[tree.path, default: []].prefix(Self.historyLimit) + [tree.version]
+            for tree in service.trees where history[tree.path]?.contains(tree.edition) != true {
+                history[tree.path] = history[tree.path, default: []].prefix(Self.historyLimit) + [tree.edition]
             }
         }
     }

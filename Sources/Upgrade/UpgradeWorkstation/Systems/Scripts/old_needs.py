@@ -12,7 +12,7 @@ from old_packages import BASE, Packages  # noqa: F401
 from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, INIT_FUNCTIONS, RUNTIME, SYSTEM, ancestors, is_within, own_tree
 
 # Python 2.3 has no imports in parentheses.
-from path_kinds import SETTINGS  # isort: skip
+from path_kinds import LOGS, SETTINGS  # isort: skip
 
 SCAN_LIMIT = 1000
 PATH_LIMIT = 20000
@@ -188,7 +188,8 @@ class Needs:
         # type: (str, bool, bool) -> None
         self.trees[path] = None
         self.place(os.path.dirname(path))
-        if INIT_FUNCTIONS.match(path):
+        # Any client can put a path into a log.
+        if INIT_FUNCTIONS.match(path) or (LOGS.match(path) and os.path.isfile(path) and not is_program):
             return
         if os.path.isdir(path):
             entries = walk(path, self.shared + self.foreign, SCAN_LIMIT)
@@ -276,6 +277,8 @@ class Needs:
         """A file that is open only for writing may be a journal with the application's data, whatever its name."""
         if DISPOSABLE.match(path) or RUNTIME.match(path):
             self.place(path)
+        elif LOGS.match(path):
+            self.name(path)
         else:
             self.name(path, True)
             self.state.append(path)

@@ -20,7 +20,7 @@ from old_packages import Packages
 from old_processes import Processes
 from old_related import FILE_LIMIT, Related
 from old_unsaved import Unsaved, unmounted_data
-from path_kinds import DISTRIBUTION, PASSWORDS, SETTINGS, ancestors, is_within, own_tree
+from path_kinds import DISTRIBUTION, LOGS, PASSWORDS, SETTINGS, ancestors, is_within, own_tree
 
 SECRETS_PER_FILE = 16
 FACT_LIMIT = 2000
@@ -173,6 +173,9 @@ class Survey:
             elif not is_in_tree(os.path.dirname(tree)):
                 entries = self.saved[tree]
                 trees.append({"path": tree, "version": version(entries), "isState": tree in state})
+                rest = [each for each in entries if not (stat.S_ISREG(each[1].st_mode) and LOGS.match(each[0]))]
+                if len(rest) < len(entries):
+                    trees[-1]["versionWithoutLogs"] = version(rest)
                 has_data = has_data or bool([path for path, status in entries if may_be_data(path, status)])
                 queues += queue_places(tree, entries)
                 for path, status in entries:

@@ -43,6 +43,8 @@ DISTRIBUTION = _trees(r"/(s?bin|lib|lib32|lib64) /usr(?!/local(/|$))")
 RUNTIME = _trees("/run /var/run /var/lock")
 # A program fills these again, but may be unable to create them. Elsewhere, a log may well be a database's journal.
 DISPOSABLE = _trees("/var/(cache|log|tmp)")
+# Such a file is saved and copied like any other, but says nothing about a node's settings.
+LOGS = re.compile(r".*(/logs?|/logs?/[^/]*([._-]log|\.out)[^/]*|\.(log|out|err))$")
 INIT_FUNCTIONS = re.compile(r".*/init\.d/functions$")
 SETTINGS = re.compile(r".*(/(etc|conf|config)/|\.(conf|cnf|cf|cfg|ini|env|properties|ora|ya?ml|sh)$)")
 # On a file system other than that of /var/lib, it has the drafts and the files that a copy has replaced.
