@@ -29,6 +29,8 @@ final class OldSide {
     /// By node, the settings on its old system, and on its new one.
     private(set) var bootChecks: [BootCheck.Side: [String: BootCheck]] = [:]
     private var owners: [String: String] = [:]
+    /// The services that rgmanager has stopped for their prerequisite, with their former nodes.
+    private var waiting: [String: String] = [:]
     /// The nodes whose rgmanager the driver has stopped, and not started again.
     private var unmanaged: Set<String> = []
 
@@ -117,6 +119,14 @@ final class OldSide {
     func stop(_ service: String) {
         guard let owner = owners.removeValue(forKey: service), !ignoresStop.contains(service) else { return }
         cluster[owner].active.remove(service)
+        for dependent in dependents(of: service) where owners[dependent] != nil {
+            waiting[dependent] = owners[dependent]
+            stop(dependent)
+        }
+    }
+
+    private func dependents(of service: String) -> [String] {
+        (cluster.plan.cman?.services ?? []).filter { $0.prerequisite?.group == service }.map(\.group)
     }
 
     // MARK: The tools
@@ -127,7 +137,9 @@ final class OldSide {
         case .relocate(let service, let target):
             stop(service.group)
             start(service.group, on: cluster[target])
-        case .disable(let service): stop(service.group)
+        case .disable(let service):
+            waiting[service.group] = nil
+            stop(service.group)
         case .enable(let service, let target):
             guard !unmanaged.contains(node.name) else { return false }
             // A random choice may fall on any other node.
@@ -200,6 +212,11 @@ final class OldSide {
         guard let node = ([wanted] + members).first(where: { cluster.mayRun(service, on: $0) }) else { return }
         owners[service] = node.name
         node.active.insert(service)
+        waiting[service] = nil
+        for dependent in dependents(of: service) {
+            guard let former = waiting[dependent] else { continue }
+            start(dependent, on: members.first { $0.name != former && !unmanaged.contains($0.name) } ?? node)
+        }
     }
 
     private func failBack(to node: Node) {

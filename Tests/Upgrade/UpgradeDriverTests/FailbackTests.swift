@@ -55,6 +55,46 @@ import UpgradeModel
         #expect(shop.cluster.journal.contains { $0.step == .carryService })
     }
 
+    /// db depends on app, which has no data, and which a node that leaves or a failback moves.
+    private static func dependentShop(app: String, db: String, favourite: String?) -> Shop {
+        let shop = Shop(.cutover, size: 4)
+        let cluster = shop.cluster
+        cluster.plan.cman?.handovers[0].services.reverse()
+        cluster.placement.favourites["app"] = favourite
+        cluster.editServices {
+            if $0.group == "db" { $0.prerequisite = "service:app" }
+            guard $0.group == "app", let favourite else { return }
+            $0.failback = FailbackRule(priorities: [favourite: 1], followsEveryEvent: false)
+        }
+        for (service, node) in [("service:app", app), ("service:db", db)] {
+            _ = cluster.oldSide.make(.relocate(service: service, to: node), on: cluster[node])
+        }
+        return shop
+    }
+
+    @Test(.slow, arguments: 0..<16, [nil, "n1", "n2"])
+    func aServiceKeepsItsOrdersWhenItsPrerequisiteMoves(places: Int, favourite: String?) throws {
+        let shop = Self.dependentShop(app: "n\(places / 4 + 1)", db: "n\(places % 4 + 1)", favourite: favourite)
+        let outcome = try shop.handOver()
+        try #require(outcome.reason == .pointOfNoReturn, "\(outcome.text)")
+        #expect(try shop.cluster.driver().rollBack(nil).outcome == .rolledBack)
+        shop.expectService(onNew: false)
+    }
+
+    @Test(.slow, arguments: ["n1", "n3"]) func aDriverMayDieWhileAPrerequisiteMoves(db: String) throws {
+        for life in (0...400).lazilySampled {
+            let shop = Self.dependentShop(app: "n1", db: db, favourite: nil)
+            shop.cluster.life = life
+            _ = try? shop.cluster.driver().apply()
+            guard shop.cluster.life < 0 else { return }
+            shop.cluster.life = .max
+            let outcome = try shop.cluster.driver().apply()
+            #expect(outcome.exitStatus == 0, "\(life): \(outcome.text)")
+            shop.expectService(onNew: false)
+        }
+        Issue.record("the run does not end")
+    }
+
     @Test func aServiceWithoutDataIsLeftToItsManager() throws {
         let shop = Self.shop(preferring: "n2")
         shop.records.summary = LocalFileSummary(hasData: false)

@@ -38,14 +38,14 @@ struct CmanVisit {
         let services = state.oldServices.filter(state.hasOldNode) + state.oldServices.filter { !state.hasOldNode($0) }
         let relocations = services.flatMap { service -> [Action] in
             let name = state.cman.toolName(of: service)
-            let nodes = state.oldNodes.map(\.name).filter(service.nodes.contains)
-            let target = (service.failback.flatMap { $0.followsEveryEvent ? $0.best(of: nodes) : nil } ?? nodes).last
+            let target = state.refuge(of: service)
             // Its other nodes may be fenced, and then it must not be given up.
             guard target != nil || !state.hasOldNode(service) && service.nodes.contains(node.name) else { return [] }
             let change: ShellChange = target.map { .relocate(service: name, to: $0) } ?? .disable(service: name)
             let move = target.map { Relocation(service: service.name, giver: node.name, receiver: $0) }
-            let leaving = move.flatMap { state.movesFiles ? [Action.relocate($0)] : nil } ?? shell(change)
-            return (Action.notingProcesses(of: [service], on: .old) + leaving).when(.runs(service.name, on: node.name))
+            let plain = Action.notingProcesses(of: [service], on: .old) + shell(change)
+            let leaving = move.flatMap { state.movesFiles ? [Action.relocate($0)] : nil } ?? plain
+            return leaving.when(.runs(service.name, on: node.name))
         }
         // This copy goes into the snapshot, and must start nothing if that boots after a handover.
         var disarmed = state.revision

@@ -19,25 +19,28 @@ extension CmanMethod {
 
     func relocate(_ move: Relocation, in step: Step, observed: () -> ClusterSnapshot) throws {
         guard let service = cman.services.first(where: { $0.name == move.service }) else { return }
-        guard try site.systemRecords()?.mayHaveData(of: service.name) == true else {
+        // The move of its prerequisite may have taken it along since the step's survey.
+        let snapshot = service.prerequisite == nil ? observed() : driver.surveyCluster()
+        let sides = sides(of: snapshot)
+        guard sides.oldOwner(of: service.name).map({ $0 == move.giver }) != false else { return }
+        let group = withDependents([(service, move)], leaving: move.giver, on: sides)
+        guard try mayHaveData(group.map(\.service)) else {
+            try noteProcesses(of: [service.name], on: .old, observed: snapshot)
             let change = ShellChange.relocate(service: cman.toolName(of: service), to: move.receiver)
             return try driver.send(.shell(change), to: [move.giver])
         }
-        try perform(files(.ahead, (service, move)), of: step, observed: observed)
-        try carry([(service, move)])
+        try carry(group, in: step, observed: snapshot)
     }
 
     /// Lets the rgmanager of the step's node join or leave, if that would move a service with local data. No version of
     /// rgmanager can be kept from a failback and still fail over, so the service is stopped in the meantime.
     func forestallFailbacks(at event: Relocation.Event, in step: Step, observed: () -> ClusterSnapshot) throws {
-        guard let node = step.node?.name, let records = try site.systemRecords() else { return }
-        let candidates = state.oldServices.filter { $0.failback != nil && records.mayHaveData(of: $0.name) }
-        guard !candidates.isEmpty else { return }
+        guard let node = step.node?.name, try mayHaveData(state.oldServices) else { return }
         let sides = sides(of: observed())
         guard (sides.survey.cman[node]?.services != nil) == (event == .leave) else { return }
         let joining = event == .join ? node : nil
         let nodes = state.oldNodes.map(\.name) + [joining].compactMap(\.self)
-        let drawn = candidates.compactMap { service -> Carried? in
+        let drawn = state.oldServices.compactMap { service -> Carried? in
             guard let owner = sides.oldOwner(of: service.name) else { return nil }
             let receiver = service.failback?.destination(
                 from: owner,
@@ -48,11 +51,41 @@ extension CmanMethod {
                 (service, Relocation(service: service.name, giver: owner, receiver: $0, event: event))
             }
         }
-        guard !drawn.isEmpty else { return }
-        for each in drawn { try perform(files(.ahead, each), of: step, observed: observed) }
-        let stopping = Action.notingProcesses(of: drawn.map { $0.service }, on: .old)
-        for action in stopping { try perform(action, of: step, observed: observed) }
-        try carry(drawn)
+        let atRisk = try drawn.filter { try mayHaveData(withDependents([$0], on: sides).map(\.service)) }
+        guard !atRisk.isEmpty else { return }
+        let group = withDependents(atRisk, on: sides).map { each in
+            drawn.first { $0.service.name == each.service.name } ?? each
+        }
+        try carry(group, in: step, observed: observed())
+    }
+
+    /// rgmanager stops a service whose prerequisite moves, and then chooses its node anew
+    /// (rgmanager/src/daemons/groups.c:848-870@cluster3). The result is in the order of the starts.
+    private func withDependents(_ moves: [Carried], leaving: String? = nil, on sides: CmanSnapshot) -> [Carried] {
+        var group: [Carried] = []
+        for service in state.oldServices {
+            if let own = moves.first(where: { $0.service.name == service.name }) {
+                group.append(own)
+            } else if let first = group.first(where: { $0.service.name == service.prerequisite }),
+                let owner = sides.oldOwner(of: service.name)
+            {
+                let receiver = (owner == leaving ? state.refuge(of: service) : nil) ?? owner
+                let move = Relocation(service: service.name, giver: owner, receiver: receiver, event: first.move.event)
+                group.append((service, move))
+            }
+        }
+        return group
+    }
+
+    private func mayHaveData(_ services: [CmanPlan.Service]) throws -> Bool {
+        let records = try site.systemRecords()
+        return services.contains { records?.mayHaveData(of: $0.name) == true }
+    }
+
+    private func carry(_ group: [Carried], in step: Step, observed: ClusterSnapshot) throws {
+        for each in group { try perform(files(.ahead, each), of: step) { observed } }
+        try noteProcesses(of: group.map(\.service.name), on: .old, observed: observed)
+        try carry(group)
     }
 
     /// Completes those in which an earlier run has ended.
@@ -77,9 +110,9 @@ extension CmanMethod {
         let outer = driver.currentStep
         var stopped: [Carried] = []
         do {
-            for each in services {
+            for each in services.reversed() {
                 try driver.run([step(.restService, of: each, stopping(each))])
-                stopped.append(each)
+                stopped.insert(each, at: 0)
             }
             for each in services { try driver.run([step(.copyFiles, of: each, [files(.last, each)])]) }
             if let event = services.first?.move.event, let node = state.visited {
@@ -178,6 +211,14 @@ extension CmanMethod {
         var step = Step(id, "\(carried.service.name): \(id.title)", actions: actions, completedBy: [])
         step.relocation = carried.move
         return step
+    }
+}
+
+extension CmanState {
+    /// The old node that gets a service whose own node leaves.
+    func refuge(of service: CmanPlan.Service) -> String? {
+        let nodes = oldNodes.map(\.name).filter(service.nodes.contains)
+        return (service.failback.flatMap { $0.followsEveryEvent ? $0.best(of: nodes) : nil } ?? nodes).last
     }
 }
 
