@@ -59,6 +59,8 @@ class Case:
     course: Course
     has_bridge_host: bool = False
     """Otherwise the bridge runs on upgraded nodes."""
+    has_bare_nodes: bool = False
+    """The new systems lack Ringbridge's package, so the driver uploads its executable, which must be static."""
     has_second_link: bool = False
     """The ring and its proxies also use the public network."""
     has_heavy_node: bool = False
@@ -83,6 +85,7 @@ class Case:
         return (
             f"{self.nodes} nodes of {self.generation}, {self.vote_fault or self.course}"
             + ", with a host for the bridge" * self.has_bridge_host
+            + ", without the package" * self.has_bare_nodes
             + ", with a second link" * self.has_second_link
             + ", with two votes for node1" * self.has_heavy_node
             + ", to a quorum device" * self.gets_quorum_device

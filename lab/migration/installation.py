@@ -86,9 +86,11 @@ def _install_storage(layer: Path, root: Path) -> None:
     )
 
 
-def system(installed: Installation, generation: Generation | None) -> System:
-    """Debian 12 dressed as an old generation, or else Debian 13 with systemd."""
+def system(installed: Installation, generation: Generation | None, *, is_bare: bool = False) -> System:
+    """Debian 12 dressed as an old generation, or else Debian 13 with systemd. A bare one lacks the product's files."""
     plain = installed.system(upgraded=generation is None, old_wire=False)
+    if is_bare:
+        plain = replace(plain, layers=plain.layers[:1])
     layers = [installed.directory / name for name in ("driver", "services", generation or systemd.ROOT)]
     if generation:
         return replace(plain, layers=(*plain.layers, *layers), binds=(*plain.binds, old_python().parent.parent))

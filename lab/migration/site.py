@@ -87,7 +87,11 @@ class Site(Cluster):
 
     def system(self, node: Node) -> System:
         """The workstation has the new system."""
-        return system(self.installation, None if node.upgraded or node is self.workstation else self.case.generation)
+        if node is self.workstation:
+            return system(self.installation, None)
+        if node.upgraded:
+            return system(self.installation, None, is_bare=self.case.has_bare_nodes)
+        return system(self.installation, self.case.generation)
 
     def write_names(self, node: Node) -> None:
         """Installs /etc/hosts."""

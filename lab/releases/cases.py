@@ -37,6 +37,7 @@ def _kill(step: str, occurrence: int = 1) -> Fault:
 
 _KILL_IN_HOOK = Fault(Mishap.KILL_IN_HOOK, "in", "upgrade-system", 2)
 _BRIDGE = migration.CASES["bridge-upgrade"]
+_BARE = replace(_BRIDGE, has_bare_nodes=True)
 _CUTOVER = migration.CASES["cutover-rollback"]
 _WITH_CONVERTED_DATA = replace(migration.CASES["lvm-converted-data"], is_measured=False)
 
@@ -58,7 +59,7 @@ CASES: dict[str, Case | Move] = {
     ),
     "bridge": Move(_BRIDGE, (("remove-service", "done"),)),
     "bridge-rollback": Move(_BRIDGE, (("remove-service", "started"), ("stop-service", "done")), 4),
-    "shifted": Move(_BRIDGE, (("shift-votes", "done"), ("validate", "done")), restarts_bridges=True),
+    "shifted": Move(_BARE, (("shift-votes", "done"), ("validate", "done")), restarts_bridges=True),
     "cutover": Move(_WITH_CONVERTED_DATA, (("remove-service", "done"),)),
     "cutover-rollback": Move(_CUTOVER, (("remove-service", "started"), ("restore-service", "started")), 4),
 }

@@ -24,6 +24,7 @@ from lab.migration.storage.course import Upgrade
 from lab.releases import moves
 from lab.releases.cases import Case, Move
 from lab.releases.recorder import AnySite, Recorder
+from lab.releases.replacement import replace_bridges
 
 VERBS = ("plan", "apply", "rollback", "finish")
 """The commands that leave a point."""
@@ -45,7 +46,7 @@ def hand_over(case: Case | Move, release: Path, evidence: Path, point: int, curr
         if number == point:
             _install(current, installation.program(site.installation))
             if isinstance(case, Move) and case.restarts_bridges and isinstance(site, MigrationSite):
-                moves.restart_bridges(site, harness.run([str(current), "--version"]).text.strip())
+                replace_bridges(site, current, harness.run([str(current), "--version"]).text.strip())
             reached.append(name)
 
     # The hosts get the libraries of the program that this variable names, and a package's program has none.

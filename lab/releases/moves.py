@@ -6,22 +6,9 @@ from lab.cluster.cluster import START_TIME
 from lab.driver.command import Command, Line
 from lab.harness import LaboratoryError
 from lab.migration.administrator import Administrator, Stuck, expect
-from lab.migration.site import Site
 from lab.releases.cases import Move
 
 MOST_POINTS = 12
-RESTART = """unit=ringbridge-bridge@upgrade
-if ringbridge bridge --config /etc/ringbridge/upgrade.yaml --restart 2>&1 | grep 'this is the standby bridge'; then
-    systemctl restart $unit
-fi
-/proc/$(systemctl show --property=MainPID --value $unit)/exe --version"""
-
-
-def restart_bridges(site: Site, version: str) -> None:
-    """Every upgraded node must have a bridge, which then runs `version`."""
-    for node in site.side(upgraded=True):
-        if version not in (printed := site.shell(node, RESTART).text):
-            raise Stuck(f"the bridge of node {node.number} does not run {version}: {printed}")
 
 
 def commands(move: Move, administrator: Administrator) -> Iterator[tuple[int, str, Line]]:
