@@ -27,13 +27,18 @@ import Testing
         throws
     {
         var exposed = 0
-        for life in stride(from: 8, to: .max, by: 3).lazilySampled {
+        for life in stride(from: 0, to: .max, by: 3).lazilySampled {
             let cluster = TwoSidedCluster(shape.0, size: shape.1)
             cluster.life = life
             for _ in 0..<2 { _ = try? cluster.driver().apply() }
             guard cluster.life < 0 else { break }
             cluster.life = .max
             let victim = cluster.nodes[shape.1 - 1]
+            guard cluster.oldSide.bootChecks[.old]?[victim.name] != nil else {
+                // Until a node has the check, the move has not changed what its boot would do.
+                #expect(cluster.oldSide.members.count == shape.1 && victim.file.version == 1, "\(life)")
+                continue
+            }
             lose(victim, of: cluster)
             cluster.onChange = { [unowned cluster] in
                 guard !victim.isOn else { return }

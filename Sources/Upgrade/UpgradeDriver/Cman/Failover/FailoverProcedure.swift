@@ -63,9 +63,12 @@ struct FailoverProcedure {
     }
 
     /// After a failure or an interruption, runs the service on `holder`, which has its latest local files.
-    /// `findings` name the starts that have exceeded their limits.
-    func settling(on holder: String, isRunningThere: Bool, after findings: [DriverFinding]) -> Step {
+    /// `findings` name the starts that have exceeded their limits. If the service `movesOn`, it need not serve there.
+    func settling(on holder: String, isRunningThere: Bool, movesOn: Bool = false, after findings: [DriverFinding])
+        -> Step
+    {
         var step = step(.returnService, "run on \(holder)", to: holder)
+        if movesOn { step.move?.isInTransit = true }
         step.actions = isRunningThere ? [] : stopping
         for finding in findings {
             guard let resource = finding.starting, let node = finding.node,
@@ -80,7 +83,8 @@ struct FailoverProcedure {
         step.actions += drawingOthersHome + drawn.map { .set(drawing($0, to: holder)) } + releasingAll(but: holder)
         step.actions += affected.map { Action.forgetFailures(group: $0.group) }.when(.pacemakerHasFailures) + starting
         let places = homes.merging(movers.map { ($0.name, holder) }) { _, new in new }
-        step.actions.append(.wait(arrival(.failback, at: places, followsCleanup: true)))
+        let running = GateDefinition(.failback, [.arrival(of: affected, at: places, followsCleanup: true)])
+        step.actions.append(.wait(movesOn ? running : arrival(.failback, at: places, followsCleanup: true)))
         step.actions += state.settlingFiles(of: movers, on: holder)
         return step
     }

@@ -8,6 +8,8 @@ struct FailoverMove: Codable, Sendable {
     var followers: [String]?
     /// Nil in the failover test. Any other move takes the service from this node to its home, and leaves it there.
     var origin: String?
+    /// True if the step does not check that the service serves on `node`, and so is no test of that node.
+    var isInTransit: Bool?
 
     /// Follows "the".
     var task: String { "\(origin == nil ? "failover test" : "move") of \(service)" }
@@ -38,7 +40,8 @@ struct FailoverProgress: Sendable {
         } else {
             openMove = move
             if entry.state == .done { holder = move.node }
-            if move.origin == nil { results[move.service, default: [:]][move.node] = entry.state == .done }
+            guard move.origin == nil, move.isInTransit != true else { return }
+            results[move.service, default: [:]][move.node] = entry.state == .done
         }
     }
 }

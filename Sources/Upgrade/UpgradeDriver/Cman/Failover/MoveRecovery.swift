@@ -5,14 +5,21 @@ extension CmanMethod {
     /// For the service that an earlier run has left on its way.
     func endOpenMove() throws {
         guard let move = state.journal.failover.openMove, let procedure = procedure(for: move) else { return }
-        var findings: [DriverFinding] = []
         var holder = state.journal.failover.holder ?? move.start
-        let enabled = driver.surveyCluster().nodesWithDC().first?.report.enabledResources
-        let started = procedure.movers.filter { enabled?.isSuperset(of: $0.resources) != false }
+        let report = driver.surveyCluster().nodesWithDC().first?.report
+        let started = procedure.movers.filter { report?.enabledResources?.isSuperset(of: $0.resources) != false }
+        // The earlier run may have given these starts up, but not ended them.
+        let disabled = Set(procedure.movers.flatMap(\.resources)).subtracting(started.flatMap(\.resources))
+        let abandoned = (report?.pendingActions ?? []).filter { $0.kind == .starting && disabled.contains($0.resource) }
+        var findings = abandoned.map { start in
+            var finding = DriverFinding(.notMoved, node: start.node, "the start of \(start.resource) has not ended")
+            finding.starting = start.resource
+            return finding
+        }
         if let first = started.first {
             // A start that is under way gets its usual time. Clients may have written since.
             do { try driver.waitForGate(procedure.endOfStarts(of: started)) } catch let failure as DriverOutcome {
-                findings = failure.seen
+                findings += failure.seen
             }
             holder = sides(of: driver.surveyCluster()).owners[first.name] ?? holder
         }
@@ -74,8 +81,9 @@ extension CmanMethod {
     )
         throws
     {
-        try settle(procedure, on: holder, after: findings)
-        if goesHome, holder != procedure.home {
+        let movesOn = goesHome && holder != procedure.home
+        try settle(procedure, on: holder, movesOn: movesOn, after: findings)
+        if movesOn {
             do { try driver.run(procedure.returning(from: holder)) } catch var failure as DriverOutcome {
                 let failedStep = driver.currentStep
                 try recover(by: procedure, on: holder, goesHome: false, after: failure.seen)
@@ -88,11 +96,17 @@ extension CmanMethod {
         try driver.run([procedure.clearing()])
     }
 
-    private func settle(_ procedure: FailoverProcedure, on holder: String, after findings: [DriverFinding]) throws {
+    private func settle(
+        _ procedure: FailoverProcedure,
+        on holder: String,
+        movesOn: Bool,
+        after findings: [DriverFinding]
+    ) throws {
         let owners = sides(of: driver.surveyCluster()).owners
         let isRunning = procedure.movers.allSatisfy { owners[$0.name] == holder }
         do {
-            try driver.run([procedure.settling(on: holder, isRunningThere: isRunning, after: findings)])
+            let step = procedure.settling(on: holder, isRunningThere: isRunning, movesOn: movesOn, after: findings)
+            try driver.run([step])
         } catch var failure as DriverOutcome {
             let name = procedure.service.name
             let blocked = driver.surveyCluster().failedStops
