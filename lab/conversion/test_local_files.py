@@ -291,6 +291,10 @@ class LocalFileTests(WithPython3):
         new.run("do=receive", data=old.run("do=send", data=new.run("do=list"), before=daemon))
         carry(old, new, "last=yes")
         self.assertFalse(new.path(f"{DATA}/till.pid").exists())
+        modules = [word for name in MODULES[:3] for word in (name, (SCRIPTS / f"{name}.py").read_text())]
+        command = [old.python, "-E", "-S", "-c", (SCRIPTS / "run_modules.py").read_text(), *modules, "--"]
+        record = old.enter([*command, "seconds=60", "whole=yes", f"tree={DATA}"])
+        self.assertEqual([name in record for name in (b"till/ledger", b"till.pid")], [True, False])
 
     def test_a_later_record_may_have_another_kind_of_file_at_a_path(self) -> None:
         def make(node: Node, kind: str) -> None:

@@ -60,6 +60,7 @@ import UpgradeDriver
         try #require(try shop.record() == [:])
         try #require(try shop.prepare().status == 0)
         #expect(shop.new["/var/lib/redo/logs/redo01.log"] == "1\n")
+        #expect(try shop.recorder.omissions(of: "oak")?.contains("/var/lib/redo") == false)
         let giver = try #require(try shop.across.localFiles(of: Self.service)?.lastOwner)
         try shop.oak.must("echo 2 >> /var/lib/redo/logs/redo01.log; : > /boot.sh")
         _ = try shop.across.copyFiles(of: Self.service, from: giver, to: new, isLast: true)

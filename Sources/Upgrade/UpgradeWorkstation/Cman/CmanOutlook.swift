@@ -10,12 +10,19 @@ extension CmanPlanner {
         let change = plan.order.count == 1 ? "gets a new system" : "get a new system, in this order"
         var lines = ["\(Phrase.list(plan.order)) \(change)"]
         for handover in cman.handovers {
+            // By service, the one whose move stops it.
+            var causes: [String: String] = [:]
             for service in handover.services {
                 guard let owner = owner(of: service.name) else {
                     lines.append("\(service.name): does not run now, and stays stopped")
                     continue
                 }
+                if let cause = service.prerequisite.flatMap({ causes[$0] }) {
+                    causes[service.name] = cause
+                    lines.append("\(service.name): one stop and start when \(cause) moves, on which it depends")
+                }
                 guard plan.order.prefix(handover.position).contains(owner), service.nodes.count > 1 else { continue }
+                causes[service.name] = service.name
                 lines.append("\(service.name): one stop and start when rgmanager moves it off \(owner)")
             }
         }

@@ -10,9 +10,10 @@ import stat
 import time
 
 from file_acls import require_accounts, require_setfacl, write_acls
-from file_index import BLOCK, DIGEST_LENGTH, SERVING, STATE, checksum, flush, make_private, next_entry, open_file
+from file_index import BLOCK, DIGEST_LENGTH, SERVING, checksum, flush, make_private, next_entry, open_file
 from file_rules import ABSENT, DIRECTORY, LINK, MOUNT, REGULAR, Entry, is_below
 from node_text import decode, encode, ordered, read
+from old_files import STATE
 from path_kinds import COMMON, HOLDING, SYSTEM, ancestors
 
 MYPY = False

@@ -13,7 +13,7 @@ import time
 from file_acls import read_acls
 from file_rules import ABSENT, CODE, DIRECTORY, FILE, LINK, MOUNT, PROGRAM, REGULAR, Entry, is_below
 from node_text import decode, digest, encode, hashing, names_in, read
-from old_files import foreign_mounts, is_gone, is_pid_file, loose_mounts, owner
+from old_files import STATE, foreign_mounts, is_gone, is_pid_file, loose_mounts, owner
 from path_kinds import COMMON, DISTRIBUTION, HOLDING, PASSWORDS, SYSTEM, is_within
 
 MYPY = False
@@ -22,7 +22,6 @@ if MYPY:
 
     from file_rules import Rules  # noqa: F401
 
-STATE = "/var/lib/cluster-preparation"
 BLOCK = 1 << 18
 DIGEST_LENGTH = 40
 # Within so many seconds, a second write may leave a file's times as they are.
@@ -224,7 +223,7 @@ class Index:
             entry.kind = DIRECTORY
         elif stat.S_ISLNK(status.st_mode):
             entry.kind, entry.content = LINK, os.readlink(path)
-        elif stat.S_ISREG(status.st_mode) and not self.names_process(path, status):
+        elif stat.S_ISREG(status.st_mode) and not is_pid_file(path, status, True):
             entry.modified = int(status.st_mtime)
             stamp = "%d,%d,%r,%r" % (status.st_ino, status.st_size, status.st_mtime, status.st_ctime)
             if self[path].stamp == stamp:
@@ -236,18 +235,6 @@ class Index:
         entry.mode, entry.uid, entry.gid = stat.S_IMODE(status.st_mode), status.st_uid, status.st_gid
         entry.user, entry.group = owner(status)
         return entry
-
-    def names_process(self, path, status):
-        # type: (str, os.stat_result) -> bool
-        """On another node, a pid file would name a stranger. One that a stop leaves is known from an earlier scan."""
-        if not path.endswith(".pid"):
-            return False
-        mark = "%s.pid-%s" % (self.path, checksum(encode(path)))
-        if is_pid_file(path, status):
-            file = open(mark, "w")
-            file.write(digest(path))
-            file.close()
-        return os.path.exists(mark) and read(mark) == digest(path)
 
     def is_settled(self, path, status):
         # type: (str, os.stat_result) -> bool

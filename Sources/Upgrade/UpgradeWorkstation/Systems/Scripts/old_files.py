@@ -14,6 +14,7 @@ import zlib
 from node_text import digest, encode, names_in, read, say, sections
 from path_kinds import COMMON, HOLDING
 
+STATE = "/var/lib/cluster-preparation"
 FOREIGN_TYPES = re.compile("nfs|cifs|smb|gfs|ocfs|fuse\\.|autofs")
 # GNU tar's status if a file has changed while it was read.
 TAR_SAW_CHANGE = 1
@@ -75,10 +76,25 @@ def is_gone(error):
     return getattr(error, "errno", None) in (errno.ENOENT, errno.ENOTDIR, errno.EISDIR, errno.ELOOP, errno.EINVAL)
 
 
-def is_pid_file(path, status):
+def is_pid_file(path, status, remembers=False):
+    # type: (str, os.stat_result, bool) -> bool
+    """On another node, it would name a stranger. One that a stop leaves is known from the copy ahead."""
+    if not path.endswith(".pid"):
+        return False
+    mark = "%s/services/pid-%d" % (STATE, zlib.crc32(encode(path)) % 2**32)
+    if not names_new_process(path, status):
+        return os.path.exists(mark) and read(mark) == path + "\n" + read(path)
+    if remembers:
+        file = open(mark, "wb")
+        file.write(encode(path + "\n" + read(path)))
+        file.close()
+    return True
+
+
+def names_new_process(path, status):
     # type: (str, os.stat_result) -> bool
-    """Data may have such a name too, so the file must name a process that had just started when it was written."""
-    number = path.endswith(".pid") and re.match(r"\s*(\d+)\s*(\n|$)", read(path, 64))
+    """Data may be called like a pid file, but does not name a process that had just started when it was written."""
+    number = re.match(r"\s*(\d+)\s*(\n|$)", read(path, 64))
     fields = number and number.group(1) != "1" and read("/proc/%s/stat" % number.group(1)).split(") ")[-1].split()
     if not fields:
         return False

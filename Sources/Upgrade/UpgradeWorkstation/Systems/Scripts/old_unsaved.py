@@ -55,9 +55,9 @@ class Unsaved:
         self.covered = dict.fromkeys(covered + mounts + ["/etc"])
         # By path, the reason.
         self.found = {}  # type: dict[str, str]
-        # A package need not own the directories above its files.
+        # Neither a package nor a service need own the directories above its files.
         self.parents = {}  # type: dict[str, None]
-        for directory in dict.fromkeys([path[: path.rfind("/")] for path in list(packages.owners) + mounts]):
+        for directory in dict.fromkeys([path[: path.rfind("/")] for path in list(packages.owners) + covered + mounts]):
             self.parents.update(dict.fromkeys(ancestors(directory)))
         self.knows_distribution = bool(packages.owner("/usr"))
         if not self.knows_distribution:
