@@ -328,6 +328,27 @@ class LocalFileTests(WithPython3):
         files = {path.name: path.read_text() for path in new.path(PROGRAM).iterdir()}
         self.assertEqual(files, {"ours": "2", "theirs": "3", "more": "3"})
 
+    def test_the_newest_data_wins_in_a_common_tree(self) -> None:
+        def put(node: Node, name: str, age: int) -> None:
+            node.put(f"{DATA}/{name}", str(age))
+            os.utime(node.path(f"{DATA}/{name}"), (time.time() - age,) * 2)
+
+        for system in ("old", "new"):
+            giver, receiver = self.node("old"), self.node(system)
+            for name, age in {"ours": 10, "theirs": 90, "job": 50, "done": 50, "node.conf": 10}.items():
+                put(giver, name, age)
+            for name, age in {"ours": 80, "theirs": 20, "more": 30, "done": 50, "node.conf": 70}.items():
+                put(receiver, name, age)
+            receiver.run("do=list", f"common={DATA}")
+            # Only another service has seen the job that is done.
+            [index] = receiver.root.glob(f"var/lib/*/services/{b'service:till'.hex()}")
+            index.rename(index.with_name("ab"))
+            receiver.path(f"{DATA}/done").unlink()
+            for options in ((), ("last=yes",)):
+                carry(giver, receiver, f"common={DATA}", *options)
+            files = {path.name: path.read_text() for path in receiver.path(DATA).iterdir()}
+            self.assertEqual(files, {"ours": "10", "theirs": "20", "job": "50", "more": "30", "node.conf": "70"})
+
     def test_a_restored_system_gets_what_the_workstation_has_kept(self) -> None:
         old, new = self.pair({f"{DATA}/a": "1", f"{PROGRAM}/till.conf": "old"})
         new.put(f"{PROGRAM}/till.conf", "ported")

@@ -84,6 +84,21 @@ import UpgradeDriver
         #expect(shop.new["/opt/unused/file"] == nil)
     }
 
+    @Test(arguments: ["till", "other"]) func theSameProgramOfAnotherServiceBringsNoData(service: String) throws {
+        let shop = try RecordedShop()
+        try shop.oak.must(
+            """
+            put /opt/till/bin/tilld '#!/bin/sh' 'echo > /tmp/ready; sleep 900'; chmod +x /opt/till/bin/tilld
+            put /var/lib/second/db 1
+            put /boot.sh 'OCF_RESKEY_service_name=\(service) setsid /opt/till/bin/tilld 3<> /var/lib/second/db &' \
+                'read -r _ < /tmp/ready'
+            """
+        )
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        #expect((shop.new["/var/lib/second/db"] != nil) == (service == "till"))
+    }
+
     @Test func theQueueOfALostNodeComesFromItsRecord() throws {
         let shop = try RecordedShop()
         try shop.oak.must("put /var/spool/till/first 1; echo QUEUE=/var/spool/till >> /etc/sysconfig/till")

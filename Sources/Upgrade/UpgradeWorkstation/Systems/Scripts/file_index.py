@@ -193,7 +193,8 @@ class Index:
                 self.judge(entry, is_giver)
                 if since is not None:
                     entry.has_changed = status.st_ctime >= since - RESOLUTION and entry.kind != DIRECTORY
-        for path in list(self.entries) + (self.is_first and list(self.restored) or []):
+        earlier = (self.is_first and list(self.restored) or []) + (not is_giver and self.known_to_others() or [])
+        for path in list(self.entries) + earlier:
             former = self.entries.get(path) or Entry(path, FILE)
             if path in found or not is_below(path, self.rules.trees):
                 continue
@@ -208,6 +209,18 @@ class Index:
             found[path].acl = acls.get(path, "")
         self.entries = found
         self.is_first = False
+
+    def known_to_others(self):
+        # type: () -> list[str]
+        """The paths in common trees that another service has had on this node, and may have removed since."""
+        paths = []  # type: list[str]
+        for name in self.rules.common and names_in(STATE + "/services") or []:
+            if name != self.name and re.match("[0-9a-f]+$", name):
+                file = open("%s/services/%s" % (STATE, name), "rb")
+                file.readline()
+                paths += [path for path in entries_in(file) if is_below(path, self.rules.common)]
+                file.close()
+        return paths
 
     def is_shared(self, path):
         # type: (str) -> bool

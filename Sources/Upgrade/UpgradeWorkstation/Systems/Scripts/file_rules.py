@@ -43,6 +43,22 @@ def is_below(path, tops):
     return path in tops
 
 
+def looks_like_setting(entry):
+    # type: (Entry) -> bool
+    path = entry.path
+    return bool(
+        entry.kind == PROGRAM or DISTRIBUTION.match(path) or (SETTINGS.match(path) and not PASSWORDS.match(path))
+    )
+
+
+def is_newer_data(given, present):
+    # type: (Entry, Entry | None) -> bool
+    """In a tree of two services, nothing tells whose file it is. One that the receiver has removed stays away."""
+    if given.kind in (ABSENT, DIRECTORY) or looks_like_setting(given) or CODE.match(given.path):
+        return False
+    return present is None or (present.kind == given.kind and given.modified > present.modified)
+
+
 class Rules:
     def __init__(self, request):
         # type: (dict[str, list[str]]) -> None
@@ -73,9 +89,7 @@ class Rules:
             return False
         if is_below(path, self.queues):
             return bool(BESIDE_QUEUE.match(path))
-        if is_below(path, self.common) or entry.kind == PROGRAM or DISTRIBUTION.match(path):
-            return True
-        return bool(SETTINGS.match(path) and not PASSWORDS.match(path))
+        return is_below(path, self.common) or looks_like_setting(entry)
 
     def is_adaptable(self, entry):
         # type: (Entry) -> bool
@@ -97,7 +111,8 @@ class Rules:
         chosen = []
         for path in ordered([entry.path for entry in both]):
             entry = given.get(path) or Entry(path)
-            if not is_below(path, mounts) and self.travels(entry, present.get(path) or Entry(path)):
+            is_newer = is_below(path, self.common) and is_newer_data(entry, present.get(path))
+            if not is_below(path, mounts) and (is_newer or self.travels(entry, present.get(path) or Entry(path))):
                 chosen.append(path)
                 if entry.kind != ABSENT:
                     chosen += [above for above in ancestors(path) if above in given and above not in present]

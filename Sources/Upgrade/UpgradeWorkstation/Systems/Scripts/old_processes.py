@@ -118,7 +118,9 @@ class Processes:
                 return True
         if process.has_terminal:
             return False
-        if [word for word in [process.program] + process.words[:2] if word in programs]:
+        # Two services may run the same program, each with its own data.
+        is_of_other = [line for line in process.variables if line.startswith("OCF_RESKEY_service_name=")]
+        if not is_of_other and [word for word in [process.program] + process.words[:2] if word in programs]:
             return True
         for address, port in [self.listeners[name] for name in process.links if name in self.listeners]:
             if address in service.get("address", []) and port in service.get("port", [port]):
