@@ -95,8 +95,7 @@ import UpgradeDriver
             """
         )
         try #require(try shop.record() == [:])
-        try #require(try shop.prepare().status == 0)
-        #expect((shop.new["/var/lib/second/db"] != nil) == (service == "till"))
+        #expect(try shop.recorder.omissions(of: "oak")?.contains("/var/lib/second") == (service == "other"))
     }
 
     @Test func theQueueOfALostNodeComesFromItsRecord() throws {
