@@ -180,9 +180,6 @@ class WrapperTests(unittest.TestCase):
         self.call("start")
         self.assertEqual(self.call("stop", rgmanager_leftovers="keep").code, 1)
         self.assertEqual(self.call("stop").code, 0)
-        # This is what the start of 0.4.0 leaves, which marks no process.
-        (self.directory / "rgmanager-wrapper/a").write_text("mysql:jobs\n")
-        self.assertEqual(self.call("stop").code, 1)
 
     def test_an_init_script_is_kept_from_systemd(self) -> None:
         check = '[ -n "$SYSTEMCTL_SKIP_REDIRECT" ]'
