@@ -59,7 +59,7 @@ extension CmanMethod {
         try carry(group, in: step, observed: observed())
     }
 
-    /// rgmanager stops a service whose prerequisite moves, and then chooses its node anew
+    /// rgmanager stops a service whose prerequisite moves, and may then restart it on another node
     /// (rgmanager/src/daemons/groups.c:848-870@cluster3). The result is in the order of the starts.
     private func withDependents(_ moves: [Carried], leaving: String? = nil, on sides: CmanSnapshot) -> [Carried] {
         var group: [Carried] = []
