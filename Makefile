@@ -16,7 +16,7 @@ suites_of = $(sort $(foreach path,$1,$(patsubst %Tests,%,$(filter %Tests,$(word 
 comma := ,
 list = $(subst $(comma), ,$1)
 
-PARTS := protocols core bridge relay simulator decoder outages upgrade command
+PARTS := protocols core bridge relay simulator decoder conformance outages upgrade command
 ALL_SUITES := $(call suites_of,$(wildcard Tests/*/*Tests))
 # These run programs with real timers.
 TIMED_SUITES := Compatibility Interop Laboratory Program

@@ -357,7 +357,6 @@ Part.simulator.tests(
 
 // MARK: Decoder
 
-Part.decoder.cModule("CCompat")
 Part.decoder.module(
     "Dissection",
     ["CBzip2", "Captures", "CmanWire", "Reporting", "TotemSecurity", "TotemWire", "WireFormat"],
@@ -368,48 +367,12 @@ Part.decoder.module(
     ["Captures", "CmanWire", "Dissection", "Reporting", "TotemWire", "WireFormat"],
     heat: .hot
 )
-Part.decoder.module("CompatWire", ["Captures", "Dissection", "TotemSecurity", "TotemWire", "WireFormat"], heat: .hot)
-Part.decoder.module(
-    "Fixtures",
-    [
-        "CZlib", "Captures", "CmanWire", "CompatWire", "Crossing", "Dissection", "Reporting", "TotemSecurity",
-        "TotemWire", "WireFormat", "YAMLReading",
-    ]
-)
-Part.decoder.module(
-    "RingbridgeTesting",
-    ["Captures", "Crossing", "Dissection", "Fixtures", "TotemSecurity", "WireFormat"]
-)
-Part.decoder.module(
-    "Compat",
-    [
-        "CCompat", "Captures", "CompatWire", "Configuration", "Dissection", "EngineKit", "Fixtures", "Laboratory",
-        "LinuxRuntime", "Reporting", "TotemWire", "WireFormat", "YAMLReading",
-    ],
-    heat: .cold,
-    embedsFiles: true
-)
 Part.decoder.module(
     "RecorderProgram",
     ["Captures", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "TotemWire", logging]
 )
 Part.decoder.module("WiresharkPlugin", ["CmanWire", "Dissection", "TotemWire", "WireFormat"], embedsFiles: true)
 
-Part.decoder.testSupport(
-    "DaemonReplay",
-    [
-        "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Fixtures", "TotemNode", "TotemSecurity",
-        "TotemWire", "WireFormat",
-    ],
-    exclude: ["Results"]
-)
-Part.decoder.tests(
-    "Compat",
-    [
-        "Captures", "Compat", "CompatWire", "Configuration", "Dissection", "EngineKit", "Fixtures", "TestSupport",
-        "TotemWire", "WireFormat",
-    ]
-)
 Part.decoder.tests(
     "Crossing",
     ["Captures", "Crossing", "Dissection", "EngineKit", "TestSupport", "TotemSecurity", "WireFormat"]
@@ -419,14 +382,6 @@ Part.decoder.tests(
     ["Captures", "CmanWire", "Dissection", "TestSupport", "TotemSecurity", "TotemWire", "WireFormat"]
 )
 Part.decoder.tests(
-    "Fixtures",
-    [
-        "Captures", "CmanNode", "DaemonReplay", "Dissection", "EngineKit", "Fixtures", "TestSupport", "TotemSecurity",
-        "WireFormat",
-    ]
-)
-Part.decoder.tests("RingbridgeTesting", ["RingbridgeTesting"])
-Part.decoder.tests(
     "RecorderProgram",
     ["Captures", "ClusterTransport", "EngineKit", "RecorderProgram", "TestSupport", logging]
 )
@@ -435,6 +390,59 @@ Part.decoder.tests(
     ["Captures", "Dissection", "TestSupport", "TotemSecurity", "WiresharkPlugin"],
     heat: .hot
 )
+
+// MARK: Conformance
+
+Part.conformance.cModule("CCompat")
+Part.conformance.module(
+    "CompatWire",
+    ["Captures", "Dissection", "TotemSecurity", "TotemWire", "WireFormat"],
+    heat: .hot
+)
+Part.conformance.module(
+    "Fixtures",
+    [
+        "CZlib", "Captures", "CmanWire", "CompatWire", "Crossing", "Dissection", "Reporting", "TotemSecurity",
+        "TotemWire", "WireFormat", "YAMLReading",
+    ]
+)
+Part.conformance.module(
+    "RingbridgeTesting",
+    ["Captures", "Crossing", "Dissection", "Fixtures", "TotemSecurity", "WireFormat"]
+)
+Part.conformance.module(
+    "Compat",
+    [
+        "CCompat", "Captures", "CompatWire", "Configuration", "Dissection", "EngineKit", "Fixtures", "Laboratory",
+        "LinuxRuntime", "Reporting", "TotemWire", "WireFormat", "YAMLReading",
+    ],
+    heat: .cold,
+    embedsFiles: true
+)
+
+Part.conformance.testSupport(
+    "DaemonReplay",
+    [
+        "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Fixtures", "TotemNode", "TotemSecurity",
+        "TotemWire", "WireFormat",
+    ],
+    exclude: ["Results"]
+)
+Part.conformance.tests(
+    "Compat",
+    [
+        "Captures", "Compat", "CompatWire", "Configuration", "Dissection", "EngineKit", "Fixtures", "TestSupport",
+        "TotemWire", "WireFormat",
+    ]
+)
+Part.conformance.tests(
+    "Fixtures",
+    [
+        "Captures", "CmanNode", "DaemonReplay", "Dissection", "EngineKit", "Fixtures", "TestSupport", "TotemSecurity",
+        "WireFormat",
+    ]
+)
+Part.conformance.tests("RingbridgeTesting", ["RingbridgeTesting"])
 
 // MARK: Outages
 
@@ -719,6 +727,7 @@ func settings(heat: Heat = .warm) -> [SwiftSetting] {
     case relay = "Relay"
     case simulator = "Simulator"
     case decoder = "Decoder"
+    case conformance = "Conformance"
     case outages = "Outages"
     case upgrade = "Upgrade"
     case command = "Command"

@@ -43,7 +43,10 @@ OWNERS = {
     Part.CHECKS: ("Sources/Upgrade/*", "Sources/Simulator/*", f"{_COMMAND}Conver*", f"{_COMMAND}Check*"),
     Part.BRIDGE: ("Sources/Bridge/*",),
     Part.RELAY: ("Sources/Relay/*",),
-    Part.DECODER: ("Sources/Decoder/*", "fixtures/*", "captures/*", f"{_COMMAND}Decode*", f"{_COMMAND}Fixtures/*"),
+    Part.DECODER: (
+        *("Sources/Decoder/*", "Sources/Conformance/*", "fixtures/*", "captures/*"),
+        *(f"{_COMMAND}Decode*", f"{_COMMAND}Fixtures/*"),
+    ),
     Part.ANALYSIS: ("Sources/Outages/*", f"{_COMMAND}Analyze*"),
     Part.MONITOR: ("Sources/Command/MonitorProgram/*", "packaging/monitoring/*"),
     Part.INSTALLER: (*_INSTALLER, f"{_COMMAND}Manual/*", "Sources/Command/Demo*", "Sources/Command/ringbridge-demo/*"),

@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// Runs our engines in place of all captured daemons. The results are in Tests/Decoder/DaemonReplay/Results, and
+/// Runs our engines in place of all captured daemons. The results are in Tests/Conformance/DaemonReplay/Results, and
 /// docs/internals/replay.md explains how to read and update them.
 @Suite(.slow) struct ReplayTests {
     private static let variable = "RINGBRIDGE_RENEW_REPLAYS"

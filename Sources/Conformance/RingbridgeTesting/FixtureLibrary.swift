@@ -9,7 +9,7 @@ public struct FixtureLibrary: Sendable {
 
     /// Ringbridge's own library, in the checkout from which this module was built.
     public static var bundled: FixtureLibrary {
-        // This file is Sources/Decoder/RingbridgeTesting/FixtureLibrary.swift.
+        // This file is Sources/Conformance/RingbridgeTesting/FixtureLibrary.swift.
         FixtureLibrary("/" + #filePath.split(separator: "/").dropLast(4).joined(separator: "/"))
     }
 

@@ -1,7 +1,7 @@
 import Fixtures
 import Foundation
 
-/// The results of all replays of one dialect: a file of `Tests/Decoder/DaemonReplay/Results`.
+/// The results of all replays of one dialect: a file of `Tests/Conformance/DaemonReplay/Results`.
 ///
 /// It has one line for each life of each daemon, or more where the engines differ, with tabs between the cells:
 /// recording, node, life, engines, sent, equal, differences, finding, reason (`ReplayResult`).
