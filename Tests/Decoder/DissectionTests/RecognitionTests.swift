@@ -42,6 +42,24 @@ import WireFormat
         }
     }
 
+    @Test(arguments: [(0, ""), (1, "1 byte of padding"), (2, "2 bytes of padding")])
+    func paddingOfCorosync2GetsANote(padding: Int, note: String) throws {
+        let name = "corosync/needle2.4-udpu-cpg.pcap"
+        let mcast = try #require(try FrameSource(name).decoded().first { !$0.carries.isEmpty })
+        let file = TemporaryFile()
+        let writer = try CaptureWriter(path: file.path)
+        for datagram in try TestSupport.datagrams(of: name) where datagram.frame <= mcast.frame {
+            let tail = [UInt8](repeating: 0, count: datagram.frame == mcast.frame ? padding : 0)
+            try (datagram.payload + tail).withUnsafeBytes {
+                try writer.write($0, from: datagram.source, to: datagram.destination, time: 0)
+            }
+        }
+        let padded = try #require(try FrameSource(path: file.path).decoded().last)
+        #expect(padded.notes.map { $0.prefix { $0 != "," } }.joined() == note)
+        #expect(padded.problems.isEmpty)
+        #expect(padded.carries.map(\.message) == mcast.carries.map(\.message))
+    }
+
     /// A truncated datagram is reported with the offset, and no missing field is invented.
     @Test func truncatedDatagrams() throws {
         let file = TemporaryFile()

@@ -43,6 +43,15 @@ extension TotemDissector {
             // Daemons drop such a packet, or read past its end (docs/protocol/process-groups.md#reassembly).
             return
         }
+        // Earlier generations pad too, but never meet a receiver that objects (docs/protocol/process-groups.md#packet).
+        if position.generation == .corosync2, result.content.problem == nil, !packet.lengthsMatchData {
+            let padding = packet.messageLengths.reduce(packet.data.count) { $0 - Int($1) }
+            result.notes.add {
+                $0.append(padding)
+                $0.append(padding == 1 ? " byte" : " bytes")
+                $0.append(" of padding, for which corosync 2.4.6 drops the packet")
+            }
+        }
         // The bytes of fragments stay visible, because they may never form a complete message.
         if result.wantsFields, packet.continuation == 0, packet.fragmented == 0 {
             result.tree.markLastFieldAsDissected()
