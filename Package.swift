@@ -400,10 +400,15 @@ Part.conformance.module(
     heat: .hot
 )
 Part.conformance.module(
+    "RequirementChecks",
+    ["Captures", "CmanWire", "Dissection", "TotemWire", "WireFormat"],
+    heat: .hot
+)
+Part.conformance.module(
     "Fixtures",
     [
-        "CZlib", "Captures", "CmanWire", "CompatWire", "Crossing", "Dissection", "Reporting", "TotemSecurity",
-        "TotemWire", "WireFormat", "YAMLReading",
+        "CZlib", "Captures", "CmanWire", "CompatWire", "Crossing", "Dissection", "Reporting", "RequirementChecks",
+        "TotemSecurity", "TotemWire", "WireFormat", "YAMLReading",
     ]
 )
 Part.conformance.module(
@@ -440,6 +445,13 @@ Part.conformance.tests(
     [
         "Captures", "CmanNode", "DaemonReplay", "Dissection", "EngineKit", "Fixtures", "TestSupport", "TotemSecurity",
         "WireFormat",
+    ]
+)
+Part.conformance.tests(
+    "RequirementChecks",
+    [
+        "Captures", "CmanWire", "Dissection", "EngineKit", "Fixtures", "RequirementChecks", "TestSupport",
+        "TotemSecurity", "TotemWire", "WireFormat",
     ]
 )
 Part.conformance.tests("RingbridgeTesting", ["RingbridgeTesting"])

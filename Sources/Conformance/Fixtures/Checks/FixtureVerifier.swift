@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import RequirementChecks
 
 /// Runs all checks of a fixture.
 public struct FixtureVerifier: Sendable {
@@ -33,7 +34,7 @@ public struct FixtureVerifier: Sendable {
         var bytes = ByteChecks()
         var summary = SummaryCheck(try fixture.summary())
         var timeline = CaptureTimeline(nodes: fixture.settings.nodes)
-        var invariants = InvariantCheck()
+        let invariants = RequirementJudge()
         let crossing = BridgeCheck()
         var evidence = EvidenceCollector(requirements?.requirements ?? [])
         try CaptureReading.forEachPacket(of: fixture) { packet in
@@ -57,7 +58,7 @@ public struct FixtureVerifier: Sendable {
         add("bytes", bytes.accounting)
         add("roundtrip", bytes.roundTrip)
         // Constructed packets illustrate layouts, and belong to no run of a protocol.
-        if fixture.settings.provenance.kind == .recorded, let outcome = invariants.outcome {
+        if fixture.settings.provenance.kind == .recorded, let outcome = invariants.finish().outcome {
             add("invariants", outcome)
         }
         if let outcome = crossing.finish(expecting: expected.behaviour.crossings) { add("crossing", outcome) }

@@ -7,18 +7,31 @@ public struct Requirement: Sendable, Hashable {
         case should = "SHOULD"
     }
 
+    /// Whether a capture can refute a requirement.
+    public enum Check: String, Sendable, Hashable, CaseIterable {
+        /// `RequirementJudge` has a check.
+        case checked = "yes"
+        /// It binds only the inner state of a receiver.
+        case receiver
+        /// No capture can refute it.
+        case unrefutable = "no"
+    }
+
     /// Its id: protocol, section of the document it comes from, and number: `CMAN-4.11-2`.
     public var id: String
     public var level: Level
     public var text: String
     /// What a capture must hold to exercise it; empty where no capture shows it.
     public var evidence: [Evidence]
+    /// Nil for a SHOULD, and in a library whose page does not say.
+    public var check: Check?
 
-    public init(id: String, level: Level, text: String, evidence: [Evidence]) {
+    public init(id: String, level: Level, text: String, evidence: [Evidence], check: Check? = nil) {
         self.id = id
         self.level = level
         self.text = text
         self.evidence = evidence
+        self.check = check
     }
 }
 

@@ -1,7 +1,7 @@
 /// All requirements: the tables of `docs/protocol/requirements.md`.
 ///
-/// A row reads `| CMAN-4.11-1 | MUST | what is demanded | evidence |`. Evidence is words in backticks, of which all
-/// must be met; a dash says that no capture can show it.
+/// A row reads `| CMAN-4.11-1 | MUST | what is demanded | evidence | check |`. Evidence is words in backticks, of
+/// which all must be met; a dash says that no capture can show it. The page of an older library has no last column.
 public struct RequirementCatalogue: Sendable {
     /// The requirements in the order of the page.
     public let requirements: [Requirement]
@@ -15,8 +15,8 @@ public struct RequirementCatalogue: Sendable {
             guard line.hasPrefix("| "), line.dropFirst(2).prefix(while: { $0 != " " }).contains("-") else { continue }
             let place = "\(file):\(number + 1)"
             let cells = line.split(separator: "|").map { $0.trimmingBlanks }
-            guard cells.count == 4 else {
-                throw FixtureError(place, "a row needs four cells: id, level, demand, evidence")
+            guard cells.count == 4 || cells.count == 5 else {
+                throw FixtureError(place, "a row needs five cells: id, level, demand, evidence, check")
             }
             // The line under a table's head.
             if cells[0].allSatisfy({ $0 == "-" }) { continue }
@@ -37,8 +37,15 @@ public struct RequirementCatalogue: Sendable {
                 }
                 evidence.append(sign)
             }
+            let mark = cells.count == 5 ? String(cells[4]) : "-"
+            let check = Requirement.Check(rawValue: mark)
+            guard check != nil || mark == "-" else {
+                throw FixtureError(place, "\(mark) is not a check; write yes, no, receiver or a dash")
+            }
             index[id] = requirements.count
-            requirements.append(Requirement(id: id, level: level, text: String(cells[2]), evidence: evidence))
+            requirements.append(
+                Requirement(id: id, level: level, text: String(cells[2]), evidence: evidence, check: check)
+            )
         }
         self.requirements = requirements
         self.index = index
