@@ -95,6 +95,51 @@ import UpgradeModel
         Issue.record("the run does not end")
     }
 
+    @Test func aDependentThatHasFailedOverSinceTheGateIsStartedWhereItRan() throws {
+        let shop = Self.dependentShop(app: "n1", db: "n2", favourite: nil)
+        let cluster = shop.cluster
+        let record = cluster.onEntry
+        cluster.onEntry = { [unowned shop, unowned cluster] entry in
+            record(entry)
+            guard entry.step == .relocate, entry.state == .started else { return }
+            _ = cluster.oldSide.make(.relocate(service: "service:db", to: "n3"), on: cluster["n3"])
+            shop.records.ledgers[FileHost("n3", isNew: false)] = shop.acknowledged
+        }
+        #expect(try cluster.driver().apply().reason == .firstNode)
+        #expect(shop.owner?.node == "n3")
+        shop.expectService(onNew: false)
+    }
+
+    /// One node dies, or stops answering for a while, at each change between the dependent's stop and its start.
+    @Test(.slow, arguments: ["n1", "n2", "n3", "n4"], [false, true])
+    func noSingleFaultDuringADependentsPauseLosesAnOrder(victim: String, dies: Bool) throws {
+        for moment in 0... {
+            let shop = Self.dependentShop(app: "n1", db: "n3", favourite: nil)
+            let cluster = shop.cluster
+            var changes = 0
+            cluster.onChange = { [unowned shop, unowned cluster] in
+                shop.takeOrder()
+                guard shop.owner == nil, changes <= moment else { return }
+                changes += 1
+                guard changes > moment else { return }
+                if dies {
+                    (cluster[victim].isOn, cluster[victim].active) = (false, [])
+                } else {
+                    cluster.interceptor = { node, _ in node.name == victim ? .failure(Self.refusal) : nil }
+                }
+            }
+            _ = try cluster.driver().apply()
+            guard changes > moment else { return #expect(moment > 2) }
+            cluster.interceptor = { _, _ in nil }
+            let outcome = try cluster.driver(fenced: dies ? victim : nil).apply()
+            // Only the loss of the node with the files may keep the service down, and then the driver asks.
+            let asks = outcome.seen.contains { $0.waiver?.finding == "last-copy-of-service:db" }
+            #expect(shop.owner != nil || dies && victim == "n3" && asks, "\(moment): \(outcome.text)")
+            shop.takeOrder()
+            #expect(shop.losses == [], "\(moment)")
+        }
+    }
+
     @Test func aServiceWithoutDataIsLeftToItsManager() throws {
         let shop = Self.shop(preferring: "n2")
         shop.records.summary = LocalFileSummary(hasData: false)

@@ -130,7 +130,7 @@ final class CmanMethod: MethodProcedure {
             let run = HookRun(name: progress.cman.conversionRun, services: handover.services.map(\.name))
             try driver.call(.convertData, for: driver.require { try handover.storageNode() }, run: run, in: step)
         case .relocate(let move): try relocate(move, in: step, observed: observed)
-        case .forestallFailbacks(let event): try forestallFailbacks(at: event, in: step, observed: observed)
+        case .forestallFailbacks(let event): try forestallFailbacks(at: event, in: step)
         case .makeServicesStay: try makeServicesStay(observed: observed)
         case .files(let action): try FileMove.perform(action, of: step, by: self, observed: observed)
         case .noteProcesses(let names, let side): try noteProcesses(of: names, on: side, observed: observed())

@@ -19,8 +19,9 @@ extension CmanMethod {
 
     func relocate(_ move: Relocation, in step: Step, observed: () -> ClusterSnapshot) throws {
         guard let service = cman.services.first(where: { $0.name == move.service }) else { return }
-        // The move of its prerequisite may have taken it along since the step's survey.
-        let snapshot = service.prerequisite == nil ? observed() : driver.surveyCluster()
+        // Since the step's survey, its prerequisite may have taken it along, or a dependent may have failed over.
+        let isAlone = service.prerequisite == nil && cman.dependents(of: service).isEmpty
+        let snapshot = isAlone ? observed() : driver.surveyCluster()
         let sides = sides(of: snapshot)
         guard sides.oldOwner(of: service.name).map({ $0 == move.giver }) != false else { return }
         let group = withDependents([(service, move)], leaving: move.giver, on: sides)
@@ -34,9 +35,10 @@ extension CmanMethod {
 
     /// Lets the rgmanager of the step's node join or leave, if that would move a service with local data. No version of
     /// rgmanager can be kept from a failback and still fail over, so the service is stopped in the meantime.
-    func forestallFailbacks(at event: Relocation.Event, in step: Step, observed: () -> ClusterSnapshot) throws {
+    func forestallFailbacks(at event: Relocation.Event, in step: Step) throws {
         guard let node = step.node?.name, try mayHaveData(state.oldServices) else { return }
-        let sides = sides(of: observed())
+        let snapshot = driver.surveyCluster()
+        let sides = sides(of: snapshot)
         guard (sides.survey.cman[node]?.services != nil) == (event == .leave) else { return }
         let joining = event == .join ? node : nil
         let nodes = state.oldNodes.map(\.name) + [joining].compactMap(\.self)
@@ -56,7 +58,7 @@ extension CmanMethod {
         let group = withDependents(atRisk, on: sides).map { each in
             drawn.first { $0.service.name == each.service.name } ?? each
         }
-        try carry(group, in: step, observed: observed())
+        try carry(group, in: step, observed: snapshot)
     }
 
     /// rgmanager stops a service whose prerequisite moves, and may then restart it on another node
@@ -148,7 +150,7 @@ extension CmanMethod {
     private func start(_ carried: Carried, on node: String) throws {
         let (service, move) = carried
         let isCentral = move.event == .join && service.failback?.followsEveryEvent == true
-        let sender = isCentral || isFenced(node) ? move.giver : node
+        let sender = survivor(among: isCentral ? [move.giver, node] : [node, move.giver])
         let started = Check.startedByRgmanager.variant {
             let finding = DriverFinding(.outage, "rgmanager has not started \(service.name): read its log")
             return try $0.sides.oldOwner(of: service.name) == nil ? [finding] : []
@@ -180,7 +182,7 @@ extension CmanMethod {
             return HandoverChecks(snapshot: sides, site: evaluation.site, services: [service]).activeOnOldNodes()
         }
         let stop = ShellChange.disable(service: cman.toolName(of: service))
-        let sender = move.event == .join || isFenced(move.receiver) ? move.giver : move.receiver
+        let sender = survivor(among: move.event == .join ? [move.giver] : [move.receiver, move.giver])
         let stopping = [Action.send(.shell(stop), to: .nodes([sender]))]
         // After a failed stop, a second `clusvcadm -d` would only hide the failure.
         return stopping.when(.runs(service.name, on: move.giver)) + stopping.when(.hasNotStarted(service.name))
@@ -203,6 +205,11 @@ extension CmanMethod {
 
     private func isFenced(_ node: String) -> Bool { state.journal.fencedNodes.contains(node) }
 
+    /// The first of `nodes` that is not fenced. A dependent that stays on its node may have lost its only one.
+    private func survivor(among nodes: [String]) -> String {
+        (nodes + state.oldNodes.map(\.name)).first { !isFenced($0) } ?? nodes[0]
+    }
+
     private func files(_ kind: FileAction.Kind, _ carried: Carried) -> Action {
         .files(FileAction(kind: kind, services: [carried.service], side: .old, giver: carried.move.giver))
     }
@@ -211,6 +218,15 @@ extension CmanMethod {
         var step = Step(id, "\(carried.service.name): \(id.title)", actions: actions, completedBy: [])
         step.relocation = carried.move
         return step
+    }
+}
+
+extension CmanPlan {
+    /// Those that rgmanager stops with `service`, in the order of their starts.
+    func dependents(of service: Service) -> [Service] {
+        services.reduce(into: []) { found, each in
+            if ([service] + found).contains(where: { $0.name == each.prerequisite }) { found.append(each) }
+        }
     }
 }
 

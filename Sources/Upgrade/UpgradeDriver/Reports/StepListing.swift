@@ -147,11 +147,19 @@ package struct StepListing: Encodable, Sendable {
                 (.disable(service: name), move.receiver, "local data to copy"),
                 (.enable(service: name, on: move.receiver), move.receiver, "local data to copy"),
             ]
-            return changes.flatMap { change, node, data in
+            let own = changes.flatMap { change, node, data in
                 list(.shell(change), .nodes, [node]).map {
                     Command(place: .nodes, nodes: [node], command: $0.command, condition: "it has \(data)")
                 }
             }
+            let dependents = cman.dependents(of: service).map(cman.toolName)
+            func commands(_ changes: [ShellChange]) -> [Command] {
+                changes.flatMap { list(.shell($0), .anyNode) }.map {
+                    Command(place: .anyNode, command: $0.command, condition: "it runs, and either has local data")
+                }
+            }
+            return commands(dependents.reversed().map { .disable(service: $0) }) + own
+                + commands(dependents.map { .enable(service: $0, on: "NODE") })
         case .forestallFailbacks:
             let command = "stop the service, copy its local files, and start it on its new node after this step"
             return [
