@@ -60,7 +60,8 @@ class Node:
     def run(self, *arguments: str, data: bytes = b"", before: Sequence[str] = ()) -> bytes:
         modules = [word for name in MODULES for word in (name, (SCRIPTS / f"{name}.py").read_text())]
         command = [*before, self.python, "-E", "-S", "-c", (SCRIPTS / "run_modules.py").read_text(), *modules, "--"]
-        output = self.enter([*command, *REQUEST, f"written={LEDGER}", f"system={self.system}", *arguments], data)
+        service = () if any(word.startswith("name=") for word in arguments) else (*REQUEST, f"written={LEDGER}")
+        output = self.enter([*command, *service, f"system={self.system}", *arguments], data)
         return output.split(b"\nringbridge-stream\n", 1)[1]
 
     def prepare(self, old: "Node") -> None:
@@ -87,9 +88,10 @@ class Node:
         return {path.read_bytes() for path in files if path.is_file() and not path.is_symlink()}
 
 
-def carry(giver: Node, receiver: Node, *options: str) -> None:
+def carry(giver: Node, receiver: Node, *options: str) -> list[str]:
+    """Returns the disputed files."""
     changes = giver.run("do=send", *options, data=receiver.run("do=list", *options))
-    json.loads(receiver.run("do=receive", *options, data=changes))
+    return list(json.loads(receiver.run("do=receive", *options, data=changes))["disputed"])
 
 
 class Till(threading.Thread):
@@ -316,38 +318,6 @@ class LocalFileTests(WithPython3):
             new.enter(update, new.path("/var/files.tar").read_bytes())
             self.assertEqual(new.state(), old.state())
         self.assertEqual(new.kept(), {b"directory", b"file"})
-
-    def test_another_service_keeps_its_files_in_a_common_tree(self) -> None:
-        old, new = self.pair({f"{PROGRAM}/ours": "1", f"{PROGRAM}/theirs": "1"})
-        common = f"common={PROGRAM}"
-        carry(old, new, common)
-        old.put(f"{PROGRAM}/ours", "2")
-        for name in ("theirs", "more"):
-            new.put(f"{PROGRAM}/{name}", "3")
-        carry(old, new, common, "last=yes")
-        files = {path.name: path.read_text() for path in new.path(PROGRAM).iterdir()}
-        self.assertEqual(files, {"ours": "2", "theirs": "3", "more": "3"})
-
-    def test_the_newest_data_wins_in_a_common_tree(self) -> None:
-        def put(node: Node, name: str, age: int) -> None:
-            node.put(f"{DATA}/{name}", str(age))
-            os.utime(node.path(f"{DATA}/{name}"), (time.time() - age,) * 2)
-
-        for system in ("old", "new"):
-            giver, receiver = self.node("old"), self.node(system)
-            for name, age in {"ours": 10, "theirs": 90, "job": 50, "done": 50, "node.conf": 10}.items():
-                put(giver, name, age)
-            for name, age in {"ours": 80, "theirs": 20, "more": 30, "done": 50, "node.conf": 70}.items():
-                put(receiver, name, age)
-            receiver.run("do=list", f"common={DATA}")
-            # Only another service has seen the job that is done.
-            [index] = receiver.root.glob(f"var/lib/*/services/{b'service:till'.hex()}")
-            index.rename(index.with_name("ab"))
-            receiver.path(f"{DATA}/done").unlink()
-            for options in ((), ("last=yes",)):
-                carry(giver, receiver, f"common={DATA}", *options)
-            files = {path.name: path.read_text() for path in receiver.path(DATA).iterdir()}
-            self.assertEqual(files, {"ours": "10", "theirs": "20", "job": "50", "more": "30", "node.conf": "70"})
 
     def test_a_restored_system_gets_what_the_workstation_has_kept(self) -> None:
         old, new = self.pair({f"{DATA}/a": "1", f"{PROGRAM}/till.conf": "old"})

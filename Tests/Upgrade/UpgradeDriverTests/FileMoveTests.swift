@@ -87,6 +87,25 @@ import Testing
         #expect(try shop.cluster.driver { $0.accepted = Waivers([waiver]) }.apply().reason == .pointOfNoReturn)
     }
 
+    @Test(arguments: [false, true]) func filesThatCannotMoveStopNothingUntilTheyMayStay(areTemporary: Bool) throws {
+        let shop = Shop(size: 3)
+        let tree = CommonTree("/opt/shop", of: ModelRecords.service, others: ["service:web"])
+        shop.records.summary?.temporary = areTemporary ? ["/tmp/db"] : []
+        shop.records.summary?.commonTrees = areTemporary ? [] : [tree]
+        shop.records.willCopy = { [unowned records = shop.records] _, _ in
+            guard areTemporary || tree.staysBehind(accordingTo: records.accepted) else {
+                throw DisputedFiles(["/opt/shop/job"], in: tree)
+            }
+        }
+        let waiver = try #require(try shop.handOver().seen.first?.waiver)
+        #expect(waiver == .leaving(areTemporary ? "/tmp" : tree.path, by: ModelRecords.service))
+        #expect(!shop.cluster.journal.contains { $0.step == .restService })
+        shop.cluster.plan.accepted = Waivers([waiver])
+        #expect(try shop.handOver().reason == .pointOfNoReturn)
+        #expect(UpgradeProgress(shop.cluster.journal).waivers.contains { $0.waiver == waiver && $0.finding != nil })
+        shop.expectService(onNew: true)
+    }
+
     @Test(arguments: [2, 4]) func nothingComesBackFromAFailedStart(size: Int) throws {
         let shop = Shop(size: size)
         try #require(try shop.cluster.driver().apply().reason == .firstNode)

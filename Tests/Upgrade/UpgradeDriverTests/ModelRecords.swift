@@ -5,6 +5,7 @@
 final class ModelRecords: SystemRecords {
     static let service = "service:db"
 
+    var accepted: Waivers = []
     var failing: [String: String] = [:]
     var missing: [String] = []
     var canUpdate = true

@@ -1,5 +1,6 @@
 import Glibc
 import LinuxRuntime
+import TestSupport
 import Testing
 import UpgradeDriver
 
@@ -65,6 +66,76 @@ import UpgradeDriver
         try shop.oak.must("echo 2 >> /var/lib/redo/logs/redo01.log; : > /boot.sh")
         _ = try shop.across.copyFiles(of: Self.service, from: giver, to: new, isLast: true)
         #expect(shop.new["/var/lib/redo/logs/redo01.log"] == "1\n2\n")
+    }
+
+    /// Each has a file of the service, and the redirection with which it is open. Any other is named by the settings.
+    private static let scratchData = ["cache", "lib", "log", "tmp"].flatMap { place in
+        [("redo.log", "4<>"), ("append.aof", "4>>"), ("jobs/1", "")].map { ("/var/\(place)/drop/\($0)", $1) }
+    }
+
+    @Test(.slow, arguments: scratchData.sampled) func dataMovesFromAnyPartOfVar(path: String, opening: String) throws {
+        let shop = try RecordedShop()
+        let use =
+            opening.isEmpty
+            ? "echo JOBS=$(dirname \(path)) >> /etc/sysconfig/till" : "sed -i 's|3<> |\(opening) \(path) &|' /boot.sh"
+        try shop.oak.must("put \(path) 1; \(use)")
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        let giver = try #require(try shop.across.localFiles(of: Self.service)?.lastOwner)
+        try shop.oak.must("echo 2 >> \(path); put \(path).next 3; : > /boot.sh")
+        _ = try shop.across.copyFiles(of: Self.service, from: giver, to: new, isLast: true)
+        #expect([shop.new[path], shop.new["\(path).next"]] == ["1\n2\n", "3\n"])
+    }
+
+    @Test(arguments: [false, true]) func onlyALogOfTextStaysOnItsNode(isText: Bool) throws {
+        let shop = try RecordedShop()
+        try shop.oak.must(
+            """
+            put /etc/init.d/till '#!/bin/sh' 'LOGS=/var/log/till'; put /var/log/till/error_log-20200101 old
+            printf '\(isText ? "line" : #"\0"#)' > /var/log/till/till.log
+            sed -i 's|3<> [^ ]*|4>> /var/log/till/till.log|' /boot.sh
+            """
+        )
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.recorder.localFiles(of: Self.service)?.hasData == !isText)
+    }
+
+    @Test func dataInTmpIsNamed() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must(
+            """
+            for name in jobs.db till.out; do seq 99 > /tmp/$name; done; echo 1 > /tmp/till.lock
+            sed -i 's|3<> |4<> /tmp/jobs.db 5>> /tmp/till.out 6<> /tmp/till.lock &|' /boot.sh
+            """
+        )
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.recorder.localFiles(of: Self.service)?.temporary == ["/tmp/jobs.db"])
+    }
+
+    @Test func theAdministratorSaysWhoseACommonDirectoryIs() throws {
+        let shop = try RecordedShop(
+            neighbour: #"<service name="safe"><script name="safe" file="/opt/till/bin/tilld"/></service>"#
+        )
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        var records = shop.across
+        let giver = try #require(try records.localFiles(of: Self.service)?.lastOwner)
+        func price(after waivers: Waiver...) throws -> String? {
+            records.accepted = Waivers(waivers)
+            _ = try records.copyFiles(of: Self.service, from: giver, to: new, isLast: true)
+            return shop.new["/opt/till/prices"]
+        }
+        try shop.oak.must(": > /boot.sh")
+        #expect(try price() == "1\n")
+        try shop.oak.must("put /opt/till/prices 2")
+        let (ours, theirs) = (
+            Waiver.owning("/opt/till", by: Self.service), Waiver.owning("/opt/till", by: "service:safe")
+        )
+        #expect(#expect(throws: DisputedFiles.self) { try price() }?.paths == ["/opt/till/prices"])
+        #expect(throws: DisputedFiles.self) { try price(after: ours, theirs) }
+        #expect(try price(after: theirs) == "1\n")
+        #expect(try price(after: .leaving("/opt/till", by: Self.service)) == "1\n")
+        #expect(try price(after: ours) == "2\n")
     }
 
     @Test(arguments: [false, true]) func logsDoNotDecideWhoseSettingsANodeGets(hasOwn: Bool) throws {

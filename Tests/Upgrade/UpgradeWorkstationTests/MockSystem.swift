@@ -23,7 +23,7 @@ final class MockSystem {
     private static let installation = """
         cd "$0"
         mkdir -p usr/bin usr/sbin usr/lib usr/lib64 usr/local/bin dev proc run tmp opt srv/shared var/lib var/log
-        mkdir -p etc/alternatives etc/ssh
+        mkdir -p etc/alternatives etc/ssh var/cache var/tmp
         ln -s usr/bin usr/sbin usr/lib usr/lib64 .
         ln -s ../run var/run
         touch dev/null dev/urandom boot.sh etc/login.defs

@@ -86,7 +86,8 @@ struct RecordedShop {
     let across: SystemRecorder
     private let folder: TemporaryFolder
 
-    init(manager: String = "dnf") throws {
+    /// `neighbour` is the element of a further service in cluster.conf.
+    init(manager: String = "dnf", neighbour: String = "") throws {
         let oak = try MockSystem("\(Self.oldSystem)\n\(Self.ownership)", isOld: true)
         let elm = try MockSystem(Self.oldSystem, isOld: true)
         let new = try MockSystem(Self.newSystem + (manager == "apt" ? "\nmkdir /var/lib/dpkg" : ""))
@@ -101,7 +102,8 @@ struct RecordedShop {
         service.storage?.volumes = [.init(group: "shop", name: nil)]
         plan.cman = CmanPlan(.corosync, clusterConf: .init(name: "", path: "", digest: ""), version: 1)
         plan.cman?.handovers = [.init([service], position: 1)]
-        let document = try ClusterConfDocument(bytes: Array(Self.clusterConf.utf8), file: "cluster.conf")
+        let text = Self.clusterConf.replacing("</rm>", with: "\(neighbour)</rm>")
+        let document = try ClusterConfDocument(bytes: Array(text.utf8), file: "cluster.conf")
         let services = RecordedService.all(in: plan, document: document, cib: try CIBElement(Self.cib))
         let store = RecordStore(in: folder.path)
         recorder = SystemRecorder(plan: plan, store: store, services: services) { ($0 == "oak" ? oak : elm).access }

@@ -36,6 +36,10 @@ package struct LocalFileSummary {
     /// When that node's record was taken, and whether the service had stopped by then.
     package var recordedAt: Double?
     package var isRecordFinal = false
+    /// Those of its trees that other services use too.
+    package var commonTrees: [CommonTree] = []
+    /// The data in /tmp that it had open on that node.
+    package var temporary: [String] = []
 
     package init(hasData: Bool) { self.hasData = hasData }
 }

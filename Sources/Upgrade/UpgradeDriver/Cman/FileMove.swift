@@ -25,7 +25,8 @@ struct FileMove {
     static func perform(_ action: FileAction, of step: Step, by method: CmanMethod, observed: () -> ClusterSnapshot)
         throws
     {
-        guard let records = try method.site.systemRecords() else { return }
+        guard var records = try method.site.systemRecords() else { return }
+        records.accepted = method.options.accepted
         let move = FileMove(method: method, records: records, action: action, step: step)
         switch action.kind {
         case .update: try move.updateJoiningNode()
@@ -50,6 +51,12 @@ struct FileMove {
 
     private func copyAhead(_ subjects: [Subject], observed: () -> ClusterSnapshot) throws {
         try noteOwners(of: subjects, observed: observed)
+        for (service, files) in subjects {
+            try driver.recordWaivers(of: files.commonTrees.flatMap(\.waivableFindings))
+            // The record shows only what the service had open on its old node.
+            guard isHandover || isRelocation, let finding = files.temporaryData(of: service.name) else { continue }
+            if holder(of: (service, files)).map({ isPresent($0.host) }) == true { try requireWaiver(of: finding) }
+        }
         for subject in subjects where subject.files.hasData {
             if let holder = holder(of: subject), !isPresent(holder.host) { try offerLastCopy(of: subject, holder) }
         }
@@ -222,8 +229,12 @@ struct FileMove {
             // The administrator may have promised at `plan` to copy that node's files.
             let general = Waiver(.recorded, of: holder.host.node)
             let waiver = method.options.accepted.covers(general) ? general : Waiver(.recorded, of: "copy-of-\(name)")
-            let lead = ": fix that, or copy them yourself and pass"
-            try requireWaiver(of: DriverFinding(.stepFailed, node: node, text.visible).offering(waiver, lead))
+            let finding = DriverFinding(.stepFailed, node: node, text.visible)
+            if let tree = (error as? DisputedFiles)?.tree, !method.options.accepted.covers(waiver) {
+                let choice = finding.offering(.leaving(tree.path, by: name), ": \(tree.remedy)")
+                throw driver.failure(at: nil, step.node, [choice])
+            }
+            try requireWaiver(of: finding.offering(waiver, ": fix that, or copy them yourself and pass"))
             return false
         }
         return true

@@ -3,6 +3,8 @@ import UpgradeModel
 
 /// What the workstation keeps of the old systems (docs/upgrade/new-systems.md). Nil for `services` means all.
 package protocol SystemRecords {
+    /// They say whose the files in a `CommonTree` are.
+    var accepted: Waivers { get set }
     /// It has the node's prepare.sh.
     func directory(of node: String) -> String
     /// `owners` are by service. Returns the cause for each node that has failed.
@@ -17,6 +19,7 @@ package protocol SystemRecords {
     /// Nil if the service has none.
     func localFiles(of service: String) throws -> LocalFileSummary?
     /// Only the last copy changes the receiver's files. The others prepare it, while the service may still run.
+    /// It may throw `DisputedFiles`.
     func copyFiles(of service: String, from giver: FileHolder, to receiver: FileHost, isLast: Bool) throws -> FileUpdate
     /// Keeps them on the workstation, for a later copy from a holder that `isSaved`.
     func saveFiles(of service: String, from giver: FileHost) throws
@@ -56,6 +59,8 @@ package struct FileUpdate: Decodable {
     package var kept: [String] = []
     /// The directories that have the former versions.
     package var keeping: [String] = []
+    /// See `DisputedFiles`. Only a copy has them.
+    package var disputed: [String]?
 
     package init() {}
 
@@ -158,5 +163,5 @@ extension CmanMethod {
 }
 
 extension Error {
-    var cause: String { (self as? DriverFinding)?.text ?? "\(self)" }
+    var cause: String { (self as? DriverFinding)?.text ?? (self as? DisputedFiles)?.text ?? "\(self)" }
 }

@@ -18,6 +18,7 @@ struct FileCopy {
         for _ in 0..<(isLast ? 1 : Self.mostRounds) {
             var bytes = 0
             update = try round(from: giver, to: receiver, isLast ? ["last=yes"] : [], sent: &bytes)
+            try requireAgreement(in: update)
             if bytes <= Self.smallChange { break }
         }
         return update
@@ -32,11 +33,13 @@ struct FileCopy {
     }
 
     func unpack(from giver: FileHost, on receiver: FileHost) throws -> FileUpdate {
-        try access(receiver.node).stream.update(
+        let update = try access(receiver.node).stream.update(
             by: script("unpack", on: receiver, ["last=yes"]),
             input: "\(store.directory(of: giver.node))/\(parcel)",
             seconds: seconds
         )
+        try requireAgreement(in: update)
+        return update
     }
 
     func rest(on host: FileHost, hasLeftSide: Bool) throws -> FileUpdate {
@@ -68,6 +71,13 @@ struct FileCopy {
                 try naming(receiver) { try target.update(by: receiving, input: changes, seconds: seconds) }
             }
         }
+    }
+
+    private func requireAgreement(in update: FileUpdate) throws {
+        guard let first = update.disputed?.first else { return }
+        if let dispute = files.dispute(in: update) { throw dispute }
+        // A name that is not UTF-8 may not match its tree.
+        throw DriverFinding(.stepFailed, "\(first) differs, and may be another service's")
     }
 
     private func script(_ command: String, on host: FileHost, _ options: [String]) -> String {

@@ -5,28 +5,47 @@ import UpgradeDriver
 struct LocalFiles {
     let service: RecordedService
     let trees: [SystemSurvey.Tree]
-    /// The trees, or their parts, that another service has too. That one may run on the receiver.
-    let common: [String]
     let summary: LocalFileSummary
+    /// The trees, or their parts, in which another service may have data. That one may run on the receiver.
+    let common: [CommonTree]
+    /// The files that only this service has open for writing.
+    let written: [String]
+    /// What does not move with it in the common trees.
+    private let foreign: [String]
     private let expected: [String]
-    private let written: [String]
     private let mounts: [String]
 
-    init(of service: RecordedService, among services: [RecordedService], records: [String: SystemRecord]) {
+    init(
+        of service: RecordedService,
+        among services: [RecordedService],
+        records: [String: SystemRecord],
+        accepted: Waivers
+    ) {
         func surveys(of service: RecordedService) -> [SystemSurvey.Service] {
             records.values.compactMap { $0.survey.services[service.name] }
         }
         let own = surveys(of: service)
         let trees = own.flatMap(\.trees)
         let expected = Set(own.flatMap { $0.expected ?? [] }).subtracting(trees.map(\.path))
-        let others = services.filter { $0.name != service.name && $0.name != RecordedService.fencing }.flatMap(surveys)
+        let neighbours = services.filter { $0.name != service.name && $0.name != RecordedService.fencing }
         let paths = expected.union(trees.map(\.path))
-        let otherPaths = Set(others.flatMap { $0.trees.map(\.path) + ($0.expected ?? []) })
+        let shared = Self.commonTrees(
+            of: service.name,
+            in: paths,
+            with: neighbours.map {
+                ($0.name, Set(surveys(of: $0).flatMap { $0.trees.map(\.path) + ($0.expected ?? []) }))
+            }
+        )
+        let ours = Set(own.flatMap { $0.written ?? [] })
+        let theirs = Set(neighbours.flatMap(surveys).flatMap { $0.written ?? [] })
         self.service = service
         self.trees = trees
         self.expected = expected.sorted()
-        common = Set(Self.those(paths, within: otherPaths) + Self.those(otherPaths, within: paths)).sorted()
-        written = Set(own.flatMap { $0.written ?? [] }).subtracting(others.flatMap { $0.written ?? [] }).sorted()
+        common = shared.filter { $0.owner(accordingTo: accepted) != service.name }
+        written = ours.subtracting(theirs).sorted()
+        foreign =
+            Self.those(theirs.subtracting(ours), within: Set(common.map(\.path))).sorted()
+            + common.filter { $0.staysBehind(accordingTo: accepted) }.map(\.path)
         mounts = Set(services.flatMap(\.mounts)).sorted()
 
         // A setting that has changed between two records may be one that the service writes itself.
@@ -35,26 +54,61 @@ struct LocalFiles {
         var summary = LocalFileSummary(
             hasData: hasData || hasChanged || !expected.isEmpty || trees.contains(where: \.isState)
         )
+        let everyTree = Dictionary(grouping: (own + neighbours.flatMap(surveys)).flatMap(\.trees), by: \.path)
+        summary.commonTrees = shared.map { tree in
+            var tree = tree
+            let copies = everyTree[tree.path] ?? []
+            let differs = Set(copies.map(\.version)).count > 1 && !tree.path.hasPrefix("/etc/")
+            tree.hasData = differs || copies.contains(where: \.isState)
+            return tree
+        }
         let runs = records.compactMap { node, record in record.ranAt[service.name].map { (node, record, $0) } }
         if let (node, record, time) = runs.max(by: { $0.2 < $1.2 }) {
             summary.lastOwner = FileHolder(FileHost(node, isNew: false), seenAt: time, recordStart: record.survey.start)
             summary.recordedAt = record.takenAt ?? time
             summary.isRecordFinal = record.takenAt != time
+            summary.temporary = record.survey.services[service.name]?.temporary ?? []
+            summary.hasData = summary.hasData || !summary.temporary.isEmpty
         }
         self.summary = summary
     }
 
-    var isEmpty: Bool { trees.isEmpty && expected.isEmpty }
+    var isEmpty: Bool { trees.isEmpty && expected.isEmpty && summary.temporary.isEmpty }
 
     /// For file_copy.py.
     func arguments(on host: FileHost) -> [String] {
         let paths = Set(trees.map(\.path)).sorted()
+        let common = common.map(\.path)
         let queues = (paths + expected).filter { service.isQueue($0) && !common.contains($0) }
         let lists: KeyValuePairs<String, [String]> = [
             "name": [service.name], "system": [host.isNew ? "new" : "old"], "tree": paths, "expected": expected,
-            "queue": queues, "common": common, "written": written, "skip": mounts,
+            "queue": queues, "common": common, "foreign": foreign, "written": written, "skip": mounts,
         ]
         return lists.flatMap { key, values in values.map { "\(key)=\($0)" } }
+    }
+
+    /// Nil if `update` names no disputed file.
+    func dispute(in update: FileUpdate) -> DisputedFiles? {
+        let disputed = Set(update.disputed ?? [])
+        let disputes = common.map { DisputedFiles(Self.those(disputed, within: [$0.path]).sorted(), in: $0) }
+        return disputes.first { !$0.paths.isEmpty }
+    }
+
+    /// The highest paths that the service has in common with any of its `neighbours`.
+    private static func commonTrees(of service: String, in paths: Set<String>, with neighbours: [(String, Set<String>)])
+        -> [CommonTree]
+    {
+        let overlaps = neighbours.map { name, theirs in
+            (name: name, paths: Set(those(paths, within: theirs) + those(theirs, within: paths)))
+        }
+        let all = Set(overlaps.flatMap(\.paths))
+        return all.filter { all.isDisjoint(with: NodeNeeds.parents(of: $0)) }.sorted().map { path in
+            CommonTree(
+                path,
+                of: service,
+                others: overlaps.filter { !those($0.paths, within: [path]).isEmpty }.map(\.name)
+            )
+        }
     }
 
     private static func those(_ paths: Set<String>, within trees: Set<String>) -> [String] {

@@ -38,6 +38,7 @@ extension CmanPlanner {
         planner.findings += try records.filesLeftBehind().map {
             .warn($0, remedy: "copy to the new systems what they need", about: "systems")
         }
+        planner.findings += try cman.services.flatMap { try unmovableFiles(of: $0.name, in: records) }
         let stopped = cman.services.map(\.name).filter { owners[$0] == nil }
         if !stopped.isEmpty {
             let summary = "only a running service shows its open files and its data's owners"
@@ -45,5 +46,20 @@ extension CmanPlanner {
         }
         guard failures.isEmpty else { return }
         planner.note("systems", "\(store.path)/NODE/prepare.sh prepares each new system", remedy: "read it")
+    }
+
+    /// What will stop a move of the service. A waiver that is given now applies to all of them.
+    private func unmovableFiles(of service: String, in records: any SystemRecords) throws -> [Finding] {
+        guard let files = try records.localFiles(of: service) else { return [] }
+        let accepted = planner.request.accepted
+        let open = files.commonTrees.filter {
+            $0.hasData && $0.owner(accordingTo: accepted) == nil && !$0.staysBehind(accordingTo: accepted)
+        }
+        let shared = open.map { tree -> Finding in
+            let remedy = "\(tree.remedy) \(Waiver.leaving(tree.path, by: service).option)"
+            return .warn("\(tree.fact), so a move stops if files there differ", remedy: remedy, about: "systems")
+        }
+        guard let temporary = files.temporaryData(of: service), !accepted.covers(temporary) else { return shared }
+        return shared + [.warn(temporary.text, remedy: "until then, it is not moved", about: "systems")]
     }
 }

@@ -14,7 +14,8 @@ enum RecordProgram {
         case .oldSurvey:
             Self.oldFiles.modules + [
                 "old_packages", EmbeddedFiles.old_packages_py, "old_processes", EmbeddedFiles.old_processes_py,
-                "old_accounts", EmbeddedFiles.old_accounts_py, "old_needs", EmbeddedFiles.old_needs_py,
+                "old_accounts", EmbeddedFiles.old_accounts_py, "old_logs", EmbeddedFiles.old_logs_py,
+                "old_needs", EmbeddedFiles.old_needs_py,
                 "old_related", EmbeddedFiles.old_related_py, "old_unsaved", EmbeddedFiles.old_unsaved_py,
                 "old_survey", EmbeddedFiles.old_survey_py,
             ]

@@ -38,6 +38,7 @@ struct SystemRecorder: SystemRecords {
     let services: [RecordedService]
     let access: (_ node: String) -> Access
     var limits = Limits()
+    var accepted: Waivers = []
 
     private var mounts: [String] { Set(services.flatMap(\.mounts)).sorted() }
 
@@ -185,11 +186,16 @@ struct SystemRecorder: SystemRecords {
         let restored = needs.allSatisfy(\.copies.isEmpty) ? [] : Set(try compare(node, with: []).restored)
         let copies = needs.flatMap(\.copies).filter { restored.contains($0.tree.path) } + queues
         // No service runs on a node that joins.
-        let common = names == nil ? [] : needs.flatMap { localFiles(of: $0.service, in: records).common }
+        let files = names == nil ? [] : needs.map { localFiles(of: $0.service, in: records) }
         var update = FileUpdate()
         for (source, copies) in Dictionary(grouping: copies, by: \.source) {
             guard let survey = records[source]?.survey else { continue }
-            let lists = ["shared": mounts, "common": common, "queues": queues.map(\.tree.path)]
+            // Services that move together may come from different nodes.
+            let local = files.filter { $0.summary.lastOwner?.host.node == source }
+            let lists = [
+                "shared": mounts, "common": files.flatMap(\.common).map(\.path), "written": local.flatMap(\.written),
+                "queues": queues.map(\.tree.path),
+            ]
             let options = ["--stock=\(survey.stockList)"] + lists.map { "--\($0)=\($1.joined(separator: "\n"))" }
             let arguments = ["update"] + copies.map(\.tree.path) + options + (survey.hasBashAsShell ? ["--bash"] : [])
             update.add(
@@ -231,7 +237,7 @@ struct SystemRecorder: SystemRecords {
     }
 
     private func localFiles(of service: RecordedService, in records: [String: SystemRecord]) -> LocalFiles {
-        LocalFiles(of: service, among: services, records: records)
+        LocalFiles(of: service, among: services, records: records, accepted: accepted)
     }
 
     private func needs(of node: String, for names: [String]?, in records: [String: SystemRecord]) -> [NodeNeeds] {

@@ -10,7 +10,7 @@ import stat
 import time
 
 from file_acls import require_accounts, require_setfacl, write_acls
-from file_index import BLOCK, DIGEST_LENGTH, SERVING, checksum, flush, make_private, next_entry, open_file
+from file_index import BLOCK, DIGEST_LENGTH, SERVING, checksum, entries_in, flush, make_private, next_entry, open_file
 from file_rules import ABSENT, DIRECTORY, LINK, MOUNT, REGULAR, Entry, is_below
 from node_text import decode, encode, ordered, read
 from old_files import STATE
@@ -55,6 +55,7 @@ class Delivery:
         self.holdings = {}  # type: dict[str, str]
         self.written = []  # type: list[str]
         self.left = []  # type: list[str]
+        self.disputed = []  # type: list[str]
         self.keeping = {}  # type: dict[str, None]
         self.touched = {}  # type: dict[str, None]
 
@@ -107,6 +108,10 @@ class Delivery:
     def receive(self, source):
         # type: (BinaryIO) -> None
         index = self.index
+        self.disputed = ordered(list(entries_in(source)))
+        if self.disputed:
+            source.read()
+            return
         # A draft is unknown from its first change until it is on the disk.
         drafts = index.drafts
         index.drafts = {}
@@ -140,7 +145,8 @@ class Delivery:
                 self.check(entry.path)
                 self.patch(entry, None, source)
             entry = next_entry(source)
-        entries = [given.get(path) or Entry(path) for path in index.rules.choose(given, index.entries)]
+        chosen, self.disputed = index.rules.choose(given, index.entries)
+        entries = [given.get(path) or Entry(path) for path in not self.disputed and chosen or []]
         for each in entries:
             self.check(each.path)
             each.stamp, each.is_adapted = "", False
@@ -158,13 +164,13 @@ class Delivery:
 
     def without_busy(self, entries):
         # type: (list[Entry]) -> list[Entry]
-        """Only a file that another service has too may be in use."""
+        """Only a setting or a program that another service has too may be in use."""
         index = self.index
         free = []
         for entry in entries:
             if entry.path not in index.busy or entry.has_content_of(index[entry.path]):
                 free.append(entry)
-            elif is_below(entry.path, index.rules.common):
+            elif is_below(entry.path, index.rules.common) and index.rules.is_setting(index[entry.path]):
                 self.left.append(entry.path)
             else:
                 raise ValueError("a process has %s open for writing: stop it" % entry.path)

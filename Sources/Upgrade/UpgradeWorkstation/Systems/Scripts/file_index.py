@@ -11,10 +11,10 @@ import sys
 import time
 
 from file_acls import read_acls
-from file_rules import ABSENT, CODE, DIRECTORY, FILE, LINK, MOUNT, PROGRAM, REGULAR, Entry, is_below
+from file_rules import ABSENT, DIRECTORY, FILE, LINK, MOUNT, PROGRAM, REGULAR, Entry, is_below
 from node_text import decode, digest, encode, hashing, names_in, read
 from old_files import STATE, foreign_mounts, is_gone, is_pid_file, loose_mounts, owner
-from path_kinds import COMMON, DISTRIBUTION, HOLDING, PASSWORDS, SYSTEM, is_within
+from path_kinds import CODE, COMMON, DISTRIBUTION, HOLDING, PASSWORDS, SYSTEM, has_program, is_within
 
 MYPY = False
 if MYPY:
@@ -26,7 +26,6 @@ BLOCK = 1 << 18
 DIGEST_LENGTH = 40
 # Within so many seconds, a second write may leave a file's times as they are.
 RESOLUTION = 2
-PROGRAM_STARTS = (encode("#!"), encode("\x7fELF"))
 SHARED_MAPPING = re.compile(r"(?m)^\S+ .w.s[^/\n]*(/.*)")
 # An older kernel may leave the times alone when a program writes through a mapping.
 FIRST_KERNEL_WITH_MAPPED_TIMES = [2, 6, 32]
@@ -193,8 +192,7 @@ class Index:
                 self.judge(entry, is_giver)
                 if since is not None:
                     entry.has_changed = status.st_ctime >= since - RESOLUTION and entry.kind != DIRECTORY
-        earlier = (self.is_first and list(self.restored) or []) + (not is_giver and self.known_to_others() or [])
-        for path in list(self.entries) + earlier:
+        for path in list(self.entries) + (self.is_first and list(self.restored) or []):
             former = self.entries.get(path) or Entry(path, FILE)
             if path in found or not is_below(path, self.rules.trees):
                 continue
@@ -209,18 +207,6 @@ class Index:
             found[path].acl = acls.get(path, "")
         self.entries = found
         self.is_first = False
-
-    def known_to_others(self):
-        # type: () -> list[str]
-        """The paths in common trees that another service has had on this node, and may have removed since."""
-        paths = []  # type: list[str]
-        for name in self.rules.common and names_in(STATE + "/services") or []:
-            if name != self.name and re.match("[0-9a-f]+$", name):
-                file = open("%s/services/%s" % (STATE, name), "rb")
-                file.readline()
-                paths += [path for path in entries_in(file) if is_below(path, self.rules.common)]
-                file.close()
-        return paths
 
     def is_shared(self, path):
         # type: (str) -> bool
@@ -265,8 +251,7 @@ class Index:
         # type: (Entry, os.stat_result) -> None
         file = open_file(entry.path)
         block = file.read(min(BLOCK, status.st_size))
-        is_program = status.st_mode & stat.S_IXUSR and [start for start in PROGRAM_STARTS if block.startswith(start)]
-        entry.kind = is_program and PROGRAM or FILE
+        entry.kind = has_program(status.st_mode, decode(block[:4])) and PROGRAM or FILE
         checksums = []
         while block:
             checksums.append(checksum(block))

@@ -4,12 +4,11 @@ import os
 import re
 
 from node_text import ordered
-from path_kinds import DISTRIBUTION, PASSWORDS, SETTINGS, ancestors
+from path_kinds import CODE, COMPANION, DISTRIBUTION, PASSWORDS, SETTINGS, ancestors, may_be_written
 
 # The kinds of an entry. A `PROGRAM` is a regular file too, and a `MOUNT` is never entered.
 FILE, PROGRAM, LINK, DIRECTORY, MOUNT, ABSENT = "file", "program", "link", "directory", "mount", "absent"
 REGULAR = (FILE, PROGRAM)
-CODE = re.compile(r".*\.(py[co]?|p[lm]|rb|php|jar|class|so(\.[\d.]+)?)$")
 # The name of a job says nothing, but some queues have their server's settings and programs beside them.
 BESIDE_QUEUE = re.compile(r"/var/spool/[^/]+/(etc|conf|config|s?bin|lib|lib64|usr)/")
 
@@ -51,14 +50,6 @@ def looks_like_setting(entry):
     )
 
 
-def is_newer_data(given, present):
-    # type: (Entry, Entry | None) -> bool
-    """In a tree of two services, nothing tells whose file it is. One that the receiver has removed stays away."""
-    if given.kind in (ABSENT, DIRECTORY) or looks_like_setting(given) or CODE.match(given.path):
-        return False
-    return present is None or (present.kind == given.kind and given.modified > present.modified)
-
-
 class Rules:
     def __init__(self, request):
         # type: (dict[str, list[str]]) -> None
@@ -70,9 +61,12 @@ class Rules:
         self.trees = paths("tree")
         self.trees.update(self.expected)
         self.queues = paths("queue")
+        # The trees that other services use too, and what is known to be theirs in those.
         self.common = paths("common")
+        self.foreign = paths("foreign")
         self.written = {}  # type: dict[str, None]
         self.data_directories = {}  # type: dict[str, None]
+        self.above_written = {}  # type: dict[str, None]
         self.add_written(request.get("written", []))
 
     def add_written(self, paths):
@@ -80,6 +74,7 @@ class Rules:
         for path in paths:
             self.written[path] = None
             self.data_directories[os.path.dirname(path)] = None
+            self.above_written.update(dict.fromkeys(ancestors(path)[:-1]))
 
     def is_setting(self, entry):
         # type: (Entry) -> bool
@@ -89,7 +84,17 @@ class Rules:
             return False
         if is_below(path, self.queues):
             return bool(BESIDE_QUEUE.match(path))
-        return is_below(path, self.common) or looks_like_setting(entry)
+        if is_below(path, self.common):
+            return not may_be_written(path, entry.kind == PROGRAM)
+        return looks_like_setting(entry)
+
+    def may_be_anothers(self, entry):
+        # type: (Entry) -> bool
+        """Only an open file shows whose it is. No time does, because the nodes have different clocks."""
+        path = entry.path
+        if entry.kind == ABSENT or COMPANION.sub("", path) in self.written or path in self.above_written:
+            return False
+        return is_below(path, self.common) and not self.is_setting(entry)
 
     def is_adaptable(self, entry):
         # type: (Entry) -> bool
@@ -104,19 +109,26 @@ class Rules:
         return entry.is_adapted and self.is_adaptable(entry)
 
     def choose(self, given, present):
-        # type: (dict[str, Entry], dict[str, Entry]) -> list[str]
-        """The paths at which the receiver has to be like the giver, in order."""
+        # type: (dict[str, Entry], dict[str, Entry]) -> tuple[list[str], list[str]]
+        """The paths at which the receiver has to be like the giver, and those at which it is unknown which is right."""
         both = list(given.values()) + list(present.values())
         mounts = dict.fromkeys([entry.path for entry in both if entry.kind == MOUNT])
-        chosen = []
+        chosen, disputed = [], []
         for path in ordered([entry.path for entry in both]):
-            entry = given.get(path) or Entry(path)
-            is_newer = is_below(path, self.common) and is_newer_data(entry, present.get(path))
-            if not is_below(path, mounts) and (is_newer or self.travels(entry, present.get(path) or Entry(path))):
-                chosen.append(path)
-                if entry.kind != ABSENT:
-                    chosen += [above for above in ancestors(path) if above in given and above not in present]
-        return ordered(chosen)
+            entry, former = given.get(path) or Entry(path), present.get(path) or Entry(path)
+            if is_below(path, mounts) or not self.travels(entry, former):
+                continue
+            if self.may_be_anothers(entry) or self.may_be_anothers(former):
+                is_foreign = is_below(COMPANION.sub("", path), self.foreign)
+                if not (is_foreign or entry.has_content_of(former)):
+                    disputed.append(path)
+                # Only a missing ACL is no sign of another service's work.
+                if is_foreign or not entry.has_content_of(former) or former.acl or not entry.acl:
+                    continue
+            chosen.append(path)
+            if entry.kind != ABSENT:
+                chosen += [above for above in ancestors(path) if above in given and above not in present]
+        return ordered(chosen), disputed
 
     def travels(self, given, present):
         # type: (Entry, Entry) -> bool
@@ -133,4 +145,4 @@ class Rules:
             return given.has_changed or not self.is_adapted(present)
         is_of_system = given.path.startswith("/etc/") or DISTRIBUTION.match(given.path)
         is_lacking = present.kind == ABSENT and not present.is_adapted
-        return given.has_changed or (is_lacking and not is_of_system and not is_below(given.path, self.common))
+        return given.has_changed or (is_lacking and not is_of_system)

@@ -24,8 +24,18 @@ import tempfile
 import time
 from typing import IO, Dict, List, Set
 
-from node_text import BLOCK, digest, printable, say
-from path_kinds import COMMON, DISTRIBUTION, INIT_FUNCTIONS, SYSTEM, ancestors, is_within
+from node_text import BLOCK, digest, printable, read, say
+from path_kinds import (
+    COMMON,
+    COMPANION,
+    DISTRIBUTION,
+    INIT_FUNCTIONS,
+    SYSTEM,
+    ancestors,
+    has_program,
+    is_within,
+    may_be_written,
+)
 
 STATE = "/var/lib/cluster-preparation"
 LEDGER = STATE + "/ledger.json"
@@ -130,6 +140,12 @@ class Restoration:
         """One of ours may have a second name, through a link such as /lib."""
         return os.lstat(link).st_uid == 0 and os.lstat(link).st_mtime != 0
 
+    def may_be_anothers(self, path: str, example: str) -> bool:
+        """The record of one service's node has outdated data of any other. `example` has the file's content."""
+        if not is_within(path, self.options.common) or COMPANION.sub("", path) in self.options.written:
+            return False
+        return may_be_written(path, has_program(os.lstat(example).st_mode, read(example, 4)))
+
     def set_aside(self, path: str) -> None:
         os.makedirs(os.path.dirname(self.copies + path), exist_ok=True)
         try:
@@ -179,6 +195,8 @@ class Restoration:
         current = fingerprint(path)
         ours = self.ledger.files.get(path)
         is_of_other_kind = current == ours and (current == DIRECTORY) != member.isdir()
+        if is_of_other_kind and is_within(path, self.options.common):
+            return
         if is_of_other_kind and not any(is_within(name, [path]) for name in self.busy):
             self.clear(path)
             current, ours = "", None
@@ -200,7 +218,7 @@ class Restoration:
             draft = directory + "/draft"
             self.unpack(archive, member, draft)
             wanted = fingerprint(draft)
-            if current and wanted == ours:
+            if (current and wanted == ours) or self.may_be_anothers(path, draft):
                 return
             if current != wanted:
                 may_go = current == ours if ours else replaces and current != DIRECTORY
@@ -244,6 +262,8 @@ class Restoration:
             if path in present or ours == DIRECTORY or trees.isdisjoint(ancestors(path)):
                 continue
             if self.is_safe(path) and path not in self.busy and fingerprint(path) == ours:
+                if self.may_be_anothers(path, path):
+                    continue
                 self.set_aside(path)
                 os.remove(path)
                 del self.ledger.files[path]
@@ -271,6 +291,7 @@ def parser() -> argparse.ArgumentParser:
     result.add_argument("--stock", type=str.splitlines, default=[], help="files that the site has never changed")
     result.add_argument("--shared", type=str.splitlines, default=[], help="the mount points of the shared storage")
     result.add_argument("--common", type=str.splitlines, default=[], help="the trees that other services use too")
+    result.add_argument("--written", type=str.splitlines, default=[], help="the files that only this one has open")
     result.add_argument("--queues", type=str.splitlines, default=[], help="further trees for `update`")
     result.add_argument("--bash", action="store_true", help="the old /bin/sh was bash")
     return result

@@ -8,6 +8,7 @@ import stat
 from node_text import LONGEST_PATH, TEXT_LIMIT, expanded, is_printable, ordered, read, tokens
 from old_accounts import Accounts
 from old_files import walk
+from old_logs import LOG_DIRECTORY, has_only_logs, is_log
 from old_packages import BASE, Packages  # noqa: F401
 from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, INIT_FUNCTIONS, RUNTIME, SYSTEM, ancestors, is_within, own_tree
 
@@ -19,6 +20,9 @@ PATH_LIMIT = 20000
 LINK_LIMIT = 20
 # In bytes. A larger file on the shared storage is taken for data.
 SETTINGS_LIMIT = 1 << 16
+# In bytes. A lock file has at most a pid and a host's name.
+LONGEST_LOCK = 64
+DATA_DIRECTORIES = ["/srv", "/var/cache", "/var/lib", "/var/local", "/var/spool", "/var/tmp"]
 UNFOLLOWED = "files, packages and accounts that the rest would lead to may be missing"
 PROGRAM_DIRECTORIES = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"]
 PATHS = re.compile(r"""(?:^|[\s=:,;'"`(<>|!@]|:-|\s-\w)(/[^/\s:,;'"`()<>|&{}\\][^\s:,;'"`()<>|&{}\\]*)""")
@@ -44,9 +48,17 @@ def may_become_data(path):
     parent = os.path.dirname(path)
     if os.path.exists(path) or not os.path.isdir(parent) or not is_printable(path) or re.search(r"[$*?%]", path):
         return False
-    if [kind for kind in (RUNTIME, DISPOSABLE, ENDPOINT, DISTRIBUTION, SETTINGS) if kind.match(path)]:
+    if [kind for kind in (RUNTIME, ENDPOINT, DISTRIBUTION, SETTINGS) if kind.match(path)] or has_only_logs(path, []):
         return False
-    return not COMMON.match(parent) or parent in ("/srv", "/var/lib", "/var/local", "/var/spool")
+    return not COMMON.match(parent) or parent in DATA_DIRECTORIES
+
+
+def is_temporary_data(path):
+    # type: (str) -> bool
+    """Whether a file in /tmp that is open for writing is more than a log, a lock or the JVM's counters."""
+    if not os.path.isfile(path) or is_log(path) or path.startswith("/tmp/hsperfdata_"):
+        return False
+    return os.path.getsize(path) > LONGEST_LOCK
 
 
 class Needs:
@@ -64,6 +76,8 @@ class Needs:
         self.state = []  # type: list[str]
         # The paths at which its files say that it may create data.
         self.expected = {}  # type: dict[str, None]
+        # Its data in /tmp, which no new system would keep.
+        self.temporary = []  # type: list[str]
         self.inputs = []  # type: list[str]
         # By package, whether it has a daemon of the service.
         self.used = {}  # type: dict[str, bool]
@@ -160,7 +174,7 @@ class Needs:
                     self.edited[path] = None
             if is_program and not BASE.match(self.packages.owner(path)) and re.search("bin/|libexec/", given):
                 self.programs[os.path.normpath(given)] = True
-        elif RUNTIME.match(path) or DISPOSABLE.match(path) or not may_hold_data(path):
+        elif RUNTIME.match(path) or not may_hold_data(path) or has_only_logs(path, self.shared + self.foreign):
             self.place(path)
             if path in self.named_by and may_become_data(path):
                 self.expected[path] = None
@@ -190,6 +204,10 @@ class Needs:
         self.place(os.path.dirname(path))
         # Any client can put a path into a log.
         if INIT_FUNCTIONS.match(path) or (LOGS.match(path) and os.path.isfile(path) and not is_program):
+            return
+        if DISPOSABLE.match(path) and not is_program:
+            if is_own:
+                self.name(own_tree(path))
             return
         if os.path.isdir(path):
             entries = walk(path, self.shared + self.foreign, SCAN_LIMIT)
@@ -221,7 +239,9 @@ class Needs:
         pairs = [fact.split(" ", 1) for fact in facts]
         has_own_binary = bool([path for kind, path in pairs if kind == "program" and not self.is_packaged(path)])
         for kind, value in pairs:
-            if kind == "uid":
+            if kind in ("state", "output") and value.startswith("/tmp/") and not is_within(value, self.shared):
+                self.temporary += is_temporary_data(value) and [value] or []
+            elif kind == "uid":
                 self.accounts.add(int(value), 0)
             elif kind == "gid":
                 self.accounts.add(0, int(value))
@@ -244,6 +264,17 @@ class Needs:
                 self.name(value, kind != "read" or not value.startswith("/etc/"))
                 if kind == "state":
                     self.state.append(value)
+                    self.keep_journal(self.resolve(value))
+
+    def keep_journal(self, path):
+        # type: (str) -> None
+        """A program reads no log back, so one that it has open for that is data, and so may be those beside it."""
+        if not os.path.isfile(path) or is_within(path, self.shared):
+            return
+        if path.startswith(LOG_DIRECTORY + "/"):
+            self.keep(own_tree(path), False, False)
+        elif LOGS.match(path):
+            self.name(os.path.dirname(path), True)
 
     def named_on_storage(self, entries):
         # type: (list[tuple[str, os.stat_result]]) -> list[str]
@@ -275,9 +306,9 @@ class Needs:
     def output(self, path):
         # type: (str) -> None
         """A file that is open only for writing may be a journal with the application's data, whatever its name."""
-        if DISPOSABLE.match(path) or RUNTIME.match(path):
+        if RUNTIME.match(path) or has_only_logs(path, []):
             self.place(path)
-        elif LOGS.match(path):
+        elif LOGS.match(path) and not path.startswith(LOG_DIRECTORY + "/"):
             self.name(path)
         else:
             self.name(path, True)

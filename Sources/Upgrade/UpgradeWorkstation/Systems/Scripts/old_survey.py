@@ -199,6 +199,7 @@ class Survey:
                 "trees": trees,
                 "hasData": has_data,
                 "written": [path for path in ordered(needs.state) if is_in_tree(path) and is_printable(path)],
+                "temporary": [path for path in ordered(needs.temporary) if is_printable(path)],
                 "expected": [path for path in expected if not is_within(path, self.loose)],
                 "places": [describe_place(path, os.stat(path)) for path in places] + queues,
                 "packages": needs.used,

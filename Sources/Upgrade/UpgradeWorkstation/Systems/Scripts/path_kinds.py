@@ -1,6 +1,7 @@
 """What a path's name says about it, on the old systems and on the new ones."""
 
 import re
+import stat
 
 
 def _trees(patterns):
@@ -24,7 +25,8 @@ SYSTEM = _trees(r"""
     /etc/sysconfig/(cman|cluster|rgmanager|corosync|pacemaker) /etc/default/(rcS|locale|grub|useradd|ssh|nss)
     /etc/(pki|ssl)/(.*/)?(ca-bundle[^/]*|ca-certificates\.crt|ca-trust|openssl\.cnf|nssdb|rpm-gpg)
     /var/(lib|log|cache|db)/(rpm|dpkg|apt|yum|dnf|systemd|nscd|sss|nfs|cluster[^/]*|corosync|pacemaker|ringbridge[^/]*)
-    /var/log/(messages|secure|wtmp|btmp|lastlog) /var/spool/cron /(var/)?run/(cluster|systemd|nscd|dbus|user)
+    /var/cache/(fontconfig|ldconfig|man) /var/log/(messages|secure|wtmp|btmp|lastlog) /var/spool/cron
+    /(var/)?run/(cluster|systemd|nscd|dbus|user)
     /usr/share/cluster /root/\.(bash[^/]*|profile) /root/\.ssh/authorized_keys2?
 """)
 # Many programs share these directories, so none is taken as a whole.
@@ -41,7 +43,7 @@ COMMON = re.compile(
 )
 DISTRIBUTION = _trees(r"/(s?bin|lib|lib32|lib64) /usr(?!/local(/|$))")
 RUNTIME = _trees("/run /var/run /var/lock")
-# A program fills these again, but may be unable to create them. Elsewhere, a log may well be a database's journal.
+# Every program writes to these, and any client may have chosen what their files say.
 DISPOSABLE = _trees("/var/(cache|log|tmp)")
 # Such a file is saved and copied like any other, but says nothing about a node's settings.
 LOGS = re.compile(r".*(/logs?|/logs?/[^/]*([._-]log|\.out)[^/]*|\.(log|out|err))$")
@@ -50,6 +52,10 @@ SETTINGS = re.compile(r".*(/(etc|conf|config)/|\.(conf|cnf|cf|cfg|ini|env|proper
 # On a file system other than that of /var/lib, it has the drafts and the files that a copy has replaced.
 HOLDING = ".cluster-preparation"
 PASSWORDS = re.compile(r".*/[^/]*(passw|passdb|sasldb)[^/]*$")
+CODE = re.compile(r".*\.(py[co]?|p[lm]|rb|php|jar|class|so(\.[\d.]+)?)$")
+PROGRAM_STARTS = ("#!", "\x7fELF")
+# SQLite creates and removes these beside a database that it has open.
+COMPANION = re.compile("-(journal|wal|shm)$")
 
 
 def ancestors(path):
@@ -68,3 +74,17 @@ def own_tree(path):
     # type: (str) -> str
     """The highest directory above `path` that belongs to one application, or else `path`."""
     return ([above for above in ancestors(path) if not COMMON.match(above)] + [path])[0]
+
+
+def has_program(mode, start):
+    # type: (int, str) -> bool
+    """`start` is the beginning of the file. Data may be executable too, as on a share of Samba's."""
+    return bool(mode & stat.S_IXUSR and [each for each in PROGRAM_STARTS if start.startswith(each)])
+
+
+def may_be_written(path, is_program):
+    # type: (str, bool) -> bool
+    """Whether a service may have written the file, whatever it is called."""
+    if path.startswith("/var/spool/") or PASSWORDS.match(path):
+        return True
+    return not (is_program or path.startswith("/etc/") or DISTRIBUTION.match(path) or CODE.match(path))
