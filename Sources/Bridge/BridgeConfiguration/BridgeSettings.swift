@@ -4,6 +4,7 @@ import EngineKit
 import LinuxRuntime
 import Reporting
 import WireFormat
+import YAMLReading
 
 /// The settings of `ringbridge bridge`: bridge.yaml and the files that it names (docs/reference/configuration.md).
 public struct BridgeSettings: Sendable {
@@ -104,6 +105,13 @@ public struct BridgeSettings: Sendable {
             directory: FilePaths.directory(of: path)
         )
         self = try reader.read()
+    }
+
+    /// The ports of a file that has no other key, which is enough to read a capture; nil for any other file.
+    package static func portsAlone(in path: String) throws(ConfigurationError) -> [Port]? {
+        let root = try YAMLSection(text: try ConfigurationFile.text(of: path), file: path)
+        guard root.keys == ["ports"] else { return nil }
+        return try BridgeSettingsReader(root: root, directory: FilePaths.directory(of: path)).readPorts()
     }
 
     init(

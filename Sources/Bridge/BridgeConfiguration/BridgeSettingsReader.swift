@@ -301,7 +301,7 @@ struct BridgeSettingsReader {
         }
     }
 
-    private func readPorts() throws(ConfigurationError) -> [BridgeSettings.Port] {
+    func readPorts() throws(ConfigurationError) -> [BridgeSettings.Port] {
         guard let section = try root.section("ports") else { return [] }
         var ports: [BridgeSettings.Port] = []
         for key in section.keys {

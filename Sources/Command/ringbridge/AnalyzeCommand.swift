@@ -1,5 +1,4 @@
 import ArgumentParser
-import BridgeConfiguration
 import Captures
 import ClusterLogs
 import ClusterServices
@@ -102,7 +101,7 @@ struct AnalyzeCommand: ParsableCommand {
         if let warning = needed.keep() { StandardError.report("ringbridge: \(warning)") }
         if self.input.files.count == 1, logs.isEmpty { try MisplacedFile.refuseClusterConf(at: self.input.files[0]) }
         let isOfBridge = [".yaml", ".yml"].contains { self.configuration?.hasSuffix($0) == true }
-        let bridge = try self.configuration.flatMap { isOfBridge ? try BridgeSettings(contentsOf: $0) : nil }
+        let bridge = try self.configuration.flatMap { isOfBridge ? try CapturedBridge(contentsOf: $0) : nil }
         let configuration = isOfBridge ? nil : self.configuration
         let keys = try keys.load() + (bridge?.keys ?? [])
         var input = input
@@ -113,7 +112,7 @@ struct AnalyzeCommand: ParsableCommand {
             ? ClusterLog() : try logs.read(also: logPaths, configuration: configuration)
         let cluster =
             try configuration.map { try Self.cluster(in: try ConfigurationFile.text(of: $0), file: $0) }
-            ?? bridge.map { Self.cluster(of: $0.corosyncConf) } ?? Self.commonCluster(in: log)
+            ?? bridge?.corosyncConf.map(Self.cluster(of:)) ?? Self.commonCluster(in: log)
         // Packets cannot be merged with logs that have no times, or with a live capture.
         if log.isUndated || !input.interfaces.isEmpty {
             log.skipped += log.captures.map { "\($0.name) was not read with these logs; analyse it alone" }
@@ -134,7 +133,7 @@ struct AnalyzeCommand: ParsableCommand {
         func blankAnalysis() throws -> CaptureAnalysis {
             var analysis = CaptureAnalysis(inputs: inputs, clockOffsets: offsets, keepsPackets: page != nil)
             analysis.cluster = cluster
-            if let bridge { analysis.describeBridge(BridgeDescription(bridge)) }
+            if let bridge { analysis.describeBridge(bridge.description) }
             analysis.recordedOn = recordedOn
             analysis.usesLocalTime = usesLocalTime
             analysis.hidesContent = masksAddresses

@@ -1,5 +1,4 @@
 import ArgumentParser
-import BridgeConfiguration
 import Captures
 import Crossing
 import Dissection
@@ -48,7 +47,10 @@ struct DecodeCommand: ParsableCommand {
 
     @Option(
         name: .customLong("config"),
-        help: ArgumentHelp("The bridge's bridge.yaml, for its ring's key and its ports' groups.", valueName: "file"),
+        help: ArgumentHelp(
+            "The bridge's bridge.yaml, for its ring's key and its ports' groups; or a file with only its `ports`.",
+            valueName: "file"
+        ),
         completion: .file()
     )
     var configuration: String?
@@ -68,7 +70,7 @@ struct DecodeCommand: ParsableCommand {
             let captures = self.input.paths.map { $0 == "-" ? "/dev/stdin" : $0 }
             try NewFile.refuse(file, ifItIsOneOf: captures + self.keys.files + [configuration].compactMap(\.self))
         }
-        let bridge = try configuration.map { try BridgeSettings(contentsOf: $0) }
+        let bridge = try configuration.map { try CapturedBridge(contentsOf: $0) }
         let keys = try keys.load() + (bridge?.keys ?? [])
         let offsets = output.statistics.contains(where: \.needsAlignedClocks) ? input.clockOffsets() : []
         var input = try input.open(offsets: offsets)
@@ -76,7 +78,7 @@ struct DecodeCommand: ParsableCommand {
         let crossing = output.crossingOptions.map {
             CrossingOutput(
                 options: $0,
-                bridge: bridge.map(BridgeDescription.init) ?? BridgeDescription(),
+                bridge: bridge?.description ?? BridgeDescription(),
                 clockOffsets: offsets
             )
         }

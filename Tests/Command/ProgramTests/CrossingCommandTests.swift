@@ -79,6 +79,18 @@ import Testing
         withExtendedLifetime(folder) {}
     }
 
+    @Test func aFileWithOnlyPortsNamesAnotherGroup() throws {
+        let folder = try TemporaryFolder()
+        let capture = "bridge/other-group.pcap.gz"
+        #expect(try crossing("crossing", capture).status == 2)
+        let ports = try folder.write("ports.yaml", "ports: {42: {group: apps.42}}\n")
+        let result = try crossing("crossing", "--config", ports, capture)
+        #expect(result.status == 0, "\(result.output) \(result.errors)")
+        let wrong = try folder.write("wrong.yaml", "ports: {2: {group: apps.42}}\n")
+        #expect(try crossing("crossing", "--config", wrong, capture).errors.contains("not a port from 3 to 255"))
+        withExtendedLifetime(folder) {}
+    }
+
     @Test func theConfigurationOfAnotherClusterChecksNothing() throws {
         let folder = try TemporaryFolder()
         let result = try crossing("crossing", "--config", try configuration(of: "other", in: folder), Self.encrypted)
