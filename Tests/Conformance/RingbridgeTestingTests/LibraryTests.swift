@@ -1,3 +1,4 @@
+import Foundation
 import RingbridgeTesting
 import Testing
 
@@ -44,6 +45,45 @@ import Testing
         let report = try FixtureLibrary.bundled.verify("corosync-3/3.1.7-knet-stop")
         #expect(report.verdict == .good, "\(report)")
         #expect(report.failures == [])
+    }
+
+    /// The first has datagrams that IP has fragmented, and the others are encrypted.
+    @Test(arguments: ["cman-5/07-userdata", "flatiron1.4-udp-nss-form", "cman2-02a34df25-secauth-join3"])
+    func aFixturesPacketsHaveTheirBytes(name: String) throws {
+        let packets = try FixtureLibrary.bundled.capture(of: name).packets(matching: "cman or totem")
+        #expect(!packets.isEmpty)
+        for packet in packets {
+            #expect(try packet.payload.count == packet.number("length"))
+            let plaintext = try #require(packet.plaintext)
+            let first = try packet["totem.type"] ?? packet["cman.target_port"]
+            let byte = Int128(try #require(plaintext.first))
+            #expect(first?.number == byte)
+        }
+    }
+
+    @Test func arraysAndURLsNameTheSameFiles() throws {
+        let path = "captures/cman/02-join3-k.pcap.gz"
+        let expected = try Capture(path).packets().map(\.payload)
+        #expect(try Capture([path]).packets().map(\.payload) == expected)
+        #expect(try Capture(URL(fileURLWithPath: path)).packets().map(\.payload) == expected)
+    }
+
+    @Test func verifyUsesTheClustersOfTheCapture() throws {
+        let path = "captures/openais/cman2-02a34df25-secauth-join3.pcap.gz"
+        // This fixture was recorded without encryption, so it names no cluster itself.
+        let fixture = "cman2-02a34df25-join3"
+        let unread = try FixtureLibrary.bundled.verify(fixture, against: Capture(path))
+        let read = try FixtureLibrary.bundled.verify(fixture, against: Capture(path, clusters: ["oacluster"]))
+        #expect(unread.verdict != .good)
+        #expect(read.failures != unread.failures)
+    }
+
+    @Test func aFailedCrossingNamesEachMistake() throws {
+        let report = try Capture("Tests/Captures/bridge/alters.pcap.gz").crossing()
+        #expect(report.verdict == .bad)
+        let first = try #require(report.failures.first)
+        #expect(first.hasPrefix("node "))
+        #expect(first.contains("frame "))
     }
 
     @Test func aCaptureWithoutABridgeIsNotChecked() throws {

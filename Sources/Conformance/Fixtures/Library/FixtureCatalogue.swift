@@ -34,11 +34,11 @@ public struct Fixture: Sendable {
     }
 
     /// The fixture with another recording of its scenario. Paths are those of the file system.
-    public func with(captures: [String], keys: [String]) -> Fixture {
+    public func with(captures: [String], keys: [String], clusters: [String] = []) -> Fixture {
         var other = FixtureSettings()
         other.captures = captures
         other.keys = keys + settings.keys.map(path)
-        other.clusters = settings.clusters
+        other.clusters = clusters + settings.clusters
         other.dialect = settings.dialect
         other.provenance = settings.provenance
         other.skips = settings.skips

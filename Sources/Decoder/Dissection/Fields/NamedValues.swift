@@ -3,7 +3,9 @@ import WireFormat
 /// Copies all values out of a packet, by the names that `ringbridge fields` lists. It allocates, unlike `FieldReader`.
 package struct NamedValues {
     package enum Value {
-        case number(Int128)
+        /// `names` are those by which a filter finds it: its label, or the flags that are set.
+        case number(Int128, names: [String] = [])
+        case address(IPAddress)
         case text(String)
         case bytes([UInt8])
     }
@@ -38,22 +40,28 @@ package struct NamedValues {
         let present = Set(packet.headers.selectedFields + packet.tree.selectedFields).compactMap { fields[$0] }
         var values: [String: [Value]] = [:]
         for reference in keys + present {
-            reader.forEachValue(of: reader.source(of: reference), in: packet) { datum, _ in
-                if let value = Self.value(datum) { values[reference.name, default: []].append(value) }
+            reader.forEachValue(of: reader.source(of: reference), in: packet) { datum, style in
+                if let value = Self.value(datum, style.format) { values[reference.name, default: []].append(value) }
                 return true
             }
         }
         return values
     }
 
-    private static func value(_ datum: FieldDatum) -> Value? {
+    private static func value(_ datum: FieldDatum, _ format: FieldFormat) -> Value? {
         switch datum {
-        case .unsigned(let number): .number(Int128(number))
-        case .signed(let number), .time(let number): .number(Int128(number))
-        case .address(let address): .text(address.description)
+        case .unsigned(let number): .number(Int128(number), names: names(of: number, format))
+        case .signed(let number): .number(Int128(number), names: names(of: UInt64(bitPattern: number), format))
+        case .time(let number): .number(Int128(number))
+        case .address(let address): .address(address)
         case .text(let bytes): .text(String(decoding: bytes, as: UTF8.self))
         case .bytes(let bytes): .bytes(Array(bytes))
         case .present: nil
         }
+    }
+
+    private static func names(of number: UInt64, _ format: FieldFormat) -> [String] {
+        if case .labelled(let label) = format { return label(number).map { [$0.description] } ?? [] }
+        return format.allNames.filter { format.names(number, as: Array($0.utf8)) }
     }
 }
