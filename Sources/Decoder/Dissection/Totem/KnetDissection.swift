@@ -6,6 +6,8 @@ import WireFormat
 extension TotemDissector {
     /// The longest message of corosync over knet (KNET_MAX_PACKET_SIZE).
     static let knetMessageLimit = 65_536
+    /// Receivers drop a packet for any further link (docs/protocol/knet.md#links).
+    private static let knetLinkLimit: UInt8 = 8
 
     /// A packet of knet, without any envelope.
     mutating func dissectKnet(
@@ -34,6 +36,9 @@ extension TotemDissector {
         }
         result.message = packet.kind.name
         result.node = UInt32(packet.node)
+        if let link = packet.body.link, link >= Self.knetLinkLimit {
+            result.problems.add("out of bounds: link is ", Int(link), ", but knet has only the links 0 to 7")
+        }
         switch packet.body {
         case .data(let data): dissect(data, of: packet.node, bytes, from: source, to: destination, into: result)
         case .ping(let ping):
@@ -185,5 +190,15 @@ extension TotemDissector {
             $0.append(", or is too long")
         }
         return nil
+    }
+}
+
+extension KnetPacket.Body {
+    fileprivate var link: UInt8? {
+        switch self {
+        case .data: nil
+        case .ping(let ping), .pong(let ping): ping.link
+        case .pmtud(let probe), .pmtudReply(let probe): probe.link
+        }
     }
 }
