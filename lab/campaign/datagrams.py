@@ -28,8 +28,14 @@ def junk() -> list[bytes]:
 
 def captured(pcap: bytes) -> Iterator[Datagram]:
     """The unfragmented datagrams in an Ethernet capture of this machine, whose last record may be incomplete."""
-    offset = 24
+    return (datagram for _, datagram in numbered(pcap))
+
+
+def numbered(pcap: bytes) -> Iterator[tuple[int, Datagram]]:
+    """The same, with the numbers of their frames."""
+    offset, number = 24, 0
     while offset + 16 <= len(pcap):
+        number += 1
         (size,) = struct.unpack_from("=I", pcap, offset + 8)
         frame, offset = pcap[offset + 16 : offset + 16 + size], offset + 16 + size
         kind, packet = frame[12:14], frame[14:]
@@ -42,4 +48,4 @@ def captured(pcap: bytes) -> Iterator[Datagram]:
         else:
             continue
         _, port, length = struct.unpack_from("!HHH", udp)
-        yield Datagram(str(ipaddress.ip_address(source)), port, udp[8:length])
+        yield number, Datagram(str(ipaddress.ip_address(source)), port, udp[8:length])

@@ -29,6 +29,8 @@ class InstallTests(unittest.TestCase):
             self.assertIn("=/opt/cluster/bin/ringbridge ", (prefix / unit).read_text())
         self.assertTrue((prefix / "man/man1/ringbridge.1.gz").is_file())
         self.assertTrue((prefix / "share/doc/ringbridge/CHANGELOG.md").is_file())
+        self.assertTrue((prefix / "share/ringbridge/vectors/corosync-3.json").is_file())
+        self.assertTrue((prefix / "share/doc/ringbridge/docs/schema/vectors-1.json").is_file())
         modes = [(prefix / path).stat().st_mode & 0o777 for path in ("share", "bin", "bin/ringbridge")]
         self.assertEqual(modes, [0o700, 0o755, 0o755])
         verify = [prefix / "bin/ringbridge", "fixtures", "verify", "cman-kernel/01-form-join-leave"]
