@@ -55,7 +55,7 @@ import WireFormat
             }
         }
         let padded = try #require(try FrameSource(path: file.path).decoded().last)
-        #expect(padded.notes.map { $0.prefix { $0 != "," } }.joined() == note)
+        #expect(padded.notes.dropFirst(mcast.notes.count).map { $0.prefix { $0 != "," } }.joined() == note)
         #expect(padded.problems.isEmpty)
         #expect(padded.carries.map(\.message) == mcast.carries.map(\.message))
     }
