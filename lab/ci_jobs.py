@@ -1,5 +1,7 @@
 """Runs the shell commands of the jobs in docs/reference/compat-in-ci.md, each in a fresh clone of corosync.
 
+They run as they would for a pull request that consists of the clone's last commit.
+
 The jobs install packages, so they run in a mount namespace in which the system's directories are overlays.
 """
 
@@ -20,6 +22,10 @@ from lab.harness import REPOSITORY
 
 PAGE = REPOSITORY / "docs/reference/compat-in-ci.md"
 CACHE = "ringbridge-package"
+# GitLab's default for the artifacts of a job, which it compresses first.
+ARTIFACT_LIMIT = 100_000_000
+# Upstream refuses these profiles, or has other defaults than Debian's corosync.
+UNENCRYPTED = ("form/defaults/", "form/plain/", "form/hashed/")
 OVERLAID = ("/etc", "/usr", "/var/cache", "/var/lib", "/var/log")
 
 
@@ -48,6 +54,7 @@ def _run(scripts: list[str], directory: Path, environment: dict[str, str]) -> bo
 def _has_passed(report: Path) -> bool:
     """A cell is `restricted` if it has passed, but upstream has a message that Debian's corosync lacks."""
     cells = list(ElementTree.parse(report).iter("testcase")) if report.exists() else []
+    cells = [cell for cell in cells if not cell.attrib["name"].startswith(UNENCRYPTED)]
     marks = [mark for cell in cells for tag in ("failure", "error", "skipped") for mark in cell.findall(tag)]
     restricted = [mark for mark in marks if mark.tag == "skipped" and mark.attrib["message"].startswith("restricted")]
     return bool(cells) and marks == restricted
@@ -61,6 +68,8 @@ def main() -> int:
     options = parser.parse_args()
     commit = subprocess.check_output(["git", "-C", REPOSITORY, "rev-parse", "HEAD"], text=True).strip()
     environment = {"RINGBRIDGE_URL": f"file://{REPOSITORY}", "RINGBRIDGE_COMMIT": commit}
+    base = subprocess.check_output(["git", "-C", options.source, "rev-parse", "HEAD^"], text=True).strip()
+    environment |= {"BASE": base, "CI_MERGE_REQUEST_DIFF_BASE_SHA": base}
     cache = options.output / CACHE
     if options.package:
         cache.mkdir(parents=True)
@@ -75,12 +84,17 @@ def main() -> int:
             if is_cached:
                 shutil.copytree(cache, clone / CACHE)
             start = time.monotonic()
-            has_passed = _run(scripts, Path(directory), environment) and _has_passed(clone / "results/junit.xml")
+            has_passed = _run(scripts, Path(directory), environment)
             seconds = time.monotonic() - start
+            has_passed &= all(_has_passed(clone / "results" / name / "junit.xml") for name in ("base", "debian"))
+            size = sum(path.stat().st_size for path in clone.glob("results/**/*") if path.is_file())
+            has_passed &= size < ARTIFACT_LIMIT
             for name, target in (("results", options.output / title.split()[0].lower()), (CACHE, cache)):
                 if (clone / name).exists() and not target.exists():
                     shutil.copytree(clone / name, target)
-        print(f"{title}: {'pass' if has_passed else 'FAIL'} ({seconds:.0f} s)", flush=True)
+        print(
+            f"{title}: {'pass' if has_passed else 'FAIL'} ({seconds:.0f} s, {size / 1e6:.1f} MB of results)", flush=True
+        )
         report_figures(longest_job=seconds if is_cached else 0)
         failures += not has_passed
     return 1 if failures else 0
