@@ -10,11 +10,11 @@ struct CompatCommand: ParsableCommand {
         abstract: "Test whether two builds of corosync can share a cluster.",
         discussion: """
             Runs mixed clusters of the builds in namespaces, through upgrades and faults, and prints a matrix of the \
-            results and the differences on the wire. A build is an install prefix, a root directory such as /, or \
-            'ours' for Ringbridge's own member. If both builds have Pacemaker, it is tested too. Needs root, iproute2 \
-            and nftables. Exit status: 0 every cell passed, is restricted or unsupported, or has its known result, 1 a \
-            cell has another result or all are unsupported, 2 the arguments cannot be used or the laboratory failed. \
-            See \
+            results and the differences on the wire. A build is an install prefix of corosync or libknet, a root \
+            directory such as /, or 'ours' for Ringbridge's own member. If both builds have Pacemaker, it is tested \
+            too. Needs root, iproute2 and nftables. Exit status: 0 every cell passed, is restricted or unsupported, or \
+            has its known result, 1 a cell has another result or all are unsupported, 2 the arguments cannot be used \
+            or the laboratory failed. See \
             \(Documentation.path("docs/reference/compat.md")).
 
             Examples:

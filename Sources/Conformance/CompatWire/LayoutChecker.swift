@@ -11,6 +11,8 @@ struct Deviation: Sendable {
     var kind: Kind
     var offset: Int
     var message: SentMessage
+    /// The ids of the cluster's nodes.
+    var nodes: Set<UInt32> = []
 }
 
 /// Checks the messages of one capture, in order, against the layouts and the rules for their fields.
@@ -24,6 +26,12 @@ struct LayoutChecker {
     init(nodes: Set<UInt32>) { self.nodes = nodes }
 
     mutating func deviation(of message: SentMessage) -> Deviation? {
+        var deviation = firstDeviation(of: message)
+        deviation?.nodes = nodes
+        return deviation
+    }
+
+    private mutating func firstDeviation(of message: SentMessage) -> Deviation? {
         if message.isUnknown { return Deviation(kind: .unknownMessage, offset: 0, message: message) }
         if let (field, expected) = brokenRule(in: message) ?? brokenRelation(in: message) {
             let kind = Deviation.Kind.impossibleValue(field, expected: expected)
@@ -49,7 +57,7 @@ struct LayoutChecker {
         return (message.number("fraglen") ?? message.number("msglen")).map { Int(clamping: $0) } ?? payload.range.count
     }
 
-    private func brokenRule(in message: SentMessage) -> (SentMessage.Field, String)? {
+    func brokenRule(in message: SentMessage) -> (SentMessage.Field, String)? {
         let rules = FieldRule.rules(for: message)
         // A node writes one entry of a commit token, and forwards the entries of other builds.
         let members = message.fields.filter { $0.path == "addr.nodeid" }

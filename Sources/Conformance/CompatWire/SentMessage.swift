@@ -50,6 +50,16 @@ struct SentMessage: Sendable {
 
     var isUnknown: Bool { name.hasSuffix(".unknown") }
 
+    /// By how many bytes the data of an mcast exceeds the lengths of its messages; nil if those are not all known.
+    var excess: Int? {
+        guard let data = self["totempg.data"], let count = number("totempg.msg_count") else { return nil }
+        var lengths: [Int] = []
+        for field in fields where field.path == "totempg.msg_lens" {
+            if case .number(let length) = field.value { lengths.append(Int(clamping: length)) }
+        }
+        return lengths.count == count ? lengths.reduce(data.range.count, -) : nil
+    }
+
     subscript(path: String) -> Field? { fields.first { $0.path == path } }
 
     func number(_ path: String) -> UInt64? {

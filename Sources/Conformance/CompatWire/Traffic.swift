@@ -1,3 +1,6 @@
+import Dissection
+import TotemWire
+
 /// What one build has sent, reduced to a bounded number of examples.
 package struct Traffic: Sendable {
     /// The circumstances under which two builds should send the same values.
@@ -35,6 +38,8 @@ package struct Traffic: Sendable {
     var compressions: [UInt64: SentMessage] = [:]
     /// The first packet with a version of knet that the decoder does not read.
     var otherKnetVersion: SentMessage?
+    /// The first mcast of corosync 2 that has bytes after its messages.
+    private(set) var padded: SentMessage?
     /// The first message that contradicts its own length. Receivers trust that length, and read beyond the message.
     package private(set) var wrongLength: String?
 
@@ -64,6 +69,7 @@ package struct Traffic: Sendable {
         } else {
             keep(message)
             latest[message.name, default: [:]][message.sender] = message
+            if padded == nil, message.dialect?.generation == .corosync2, message.excess ?? 0 > 0 { padded = message }
         }
         if let offset = message.totemOffset { totemOffsets[offset, default: 0] += 1 }
         let rules = FieldRule.rules(for: message)
@@ -90,6 +96,7 @@ package struct Traffic: Sendable {
             for (value, message) in examples { keep(message, value: value, of: field) }
         }
         wrongLength = wrongLength ?? other.wrongLength
+        padded = padded ?? other.padded
         otherKnetVersion = otherKnetVersion ?? other.otherKnetVersion
         latest.merge(other.latest) { $0.merging($1) { _, second in second } }
         totemOffsets.merge(other.totemOffsets, uniquingKeysWith: +)
@@ -105,10 +112,20 @@ package struct Traffic: Sendable {
         return examples.min { $0.length < $1.length }
     }
 
+    /// The lengths of the examples of a message.
+    func lengths(of name: String) -> Set<Int> {
+        Set(conforming[name, default: [:]].keys).union(deviating[name, default: [:]].keys)
+    }
+
     /// How much longer a message is than in `other`; nil if the examples do not tell.
     func growth(of name: String, over other: Traffic) -> Int? {
         guard let own = comparableLength(of: name), let reference = other.comparableLength(of: name) else { return nil }
-        return own - reference
+        let growth = own - reference
+        guard name.hasSuffix("mcast"), name != "cmap.mcast" else { return growth }
+        // The load decides these lengths, so a single pair of them proves nothing.
+        let (ours, theirs) = (lengths(of: name), other.lengths(of: name))
+        return ours.count(where: { theirs.contains($0 - growth) }) >= min(2, max(ours.count, theirs.count))
+            ? growth : nil
     }
 
     /// Fragments and path MTU probes can have any length.
@@ -116,6 +133,8 @@ package struct Traffic: Sendable {
         switch name {
         case SentMessage.knetData: totemOffsets.max { ($0.value, $0.key) < ($1.value, $1.key) }?.key
         case "pmtud": nil
+        // Only by chance does a run have a smaller ring than the whole cluster.
+        case "commit-token": lengths(of: name).max()
         default: shortest(name)?.length
         }
     }

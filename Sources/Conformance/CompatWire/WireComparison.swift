@@ -51,9 +51,27 @@ package struct WireComparison {
             .map(change)
     }
 
+    /// The padding that only one build has sent. It is none of the ``changes``, because a run has it only by chance.
+    package var padding: WireChange? {
+        let padders = [old, new].filter { $0.traffic.padded != nil }
+        guard padders.count == 1, let message = padders[0].traffic.padded, let count = message.excess else {
+            return nil
+        }
+        let build = padders[0].build
+        let summary =
+            "mcast from \(build) has \(Self.bytes(count)) of padding, for which corosync 2.4.6 drops the packet"
+        let offset = message.length - count
+        return change(
+            Finding(kind: .appended, name: "mcast", offset: offset, summary: summary, build: build, own: message)
+        )
+    }
+
     private var findings: [Finding] {
-        // Either of these garbles everything else.
+        // Any of these garbles everything else.
         if let outermost = formatDifference ?? knetHeaderDifference { return [outermost] }
+        for (side, other) in [(new, old), (old, new)] {
+            if let finding = magic(of: side, from: other) ?? structure(of: side, from: other) { return [finding] }
+        }
         let deviations = self.deviations(of: new, from: old) + self.deviations(of: old, from: new)
         var named: Set<String> = []
         let values = valueDifferences + disjointValues
@@ -227,16 +245,54 @@ package struct WireComparison {
 
     // MARK: Each build against the layouts
 
+    private func magic(of side: Side, from other: Side) -> Finding? {
+        guard side.traffic.conforming["token"] == nil, let own = side.traffic.shortest("totem.unknown"),
+            let reference = other.traffic.shortest("token") ?? other.traffic.shortest("join"),
+            let magic = reference["magic"], case .number(let number) = magic.value,
+            !own.bytes.starts(with: reference.bytes.prefix(magic.range.upperBound))
+        else { return nil }
+        return Finding(
+            kind: .format,
+            name: "totem",
+            field: magic.path,
+            summary: "Totem's header has the magic number 0x\(String(number, radix: 16)) from \(other.build), "
+                + "but not from \(side.build)",
+            build: side.build,
+            own: own,
+            other: reference
+        )
+    }
+
+    private func structure(of side: Side, from other: Side) -> Finding? {
+        guard let change = SharedStructureChange(in: side.traffic, from: other.traffic),
+            let summary = Self.lengthSummary(
+                "\(change.subject) in Totem's messages",
+                growth: change.growth,
+                build: side.build
+            )
+        else { return nil }
+        return Finding(
+            kind: .layout,
+            name: "totem",
+            offset: change.offset,
+            summary: summary,
+            build: side.build,
+            own: change.own,
+            other: change.reference
+        )
+    }
+
     private func deviations(of side: Side, from other: Side) -> [Finding] {
         side.traffic.deviating.values.flatMap { examples in
             let deviations = examples.sorted { $0.key < $1.key }.map(\.value)
-            let renumbered = deviations.compactMap { renumbering(of: $0.message, on: side, from: other) }
+            let renumbered = deviations.compactMap { renumbering(of: $0, on: side, from: other) }
             return renumbered.isEmpty ? deviations.prefix(1).map { finding($0, on: side, from: other) } : renumbered
         }
     }
 
-    /// A message that does not fit its id, but has the length of a message that only the other build seems to send.
-    private func renumbering(of message: SentMessage, on side: Side, from other: Side) -> Finding? {
+    /// A message that does not fit its id, but fits a message that only the other build seems to send.
+    private func renumbering(of deviation: Deviation, on side: Side, from other: Side) -> Finding? {
+        let message = deviation.message
         guard other.traffic.deviating[message.name] == nil else { return nil }
         let growth = Self.growth(of: message.name, on: side, over: other)
         let candidates = other.traffic.conforming.values.compactMap { $0[message.length] }.filter { candidate in
@@ -246,6 +302,7 @@ package struct WireComparison {
             let hasSameLayout = !message.isUnknown && candidate.fields.map(\.path) == message.fields.map(\.path)
             return candidate.layer == message.layer && candidate.name != message.name && !hasGrownAlike
                 && side.traffic.conforming[candidate.name] == nil && !hasSameLayout
+                && deviation.fits(layoutOf: candidate)
         }
         guard let original = candidates.min(by: { $0.name < $1.name }),
             let id = original["header.id"] ?? original["cmd"] ?? original["type"]
@@ -301,7 +358,14 @@ package struct WireComparison {
             }
             let example = finding.other?[field.path].map { " (\($0.value) from \(other.build))" } ?? ""
             detail = "\(field.path) is \(field.value); expected \(expected)\(example)"
-        case .unreadable(let problem): detail = problem
+        case .unreadable(let problem):
+            // Unless its header has changed, only this packet is wrong, and no other is its counterpart.
+            guard growth == 0, side.traffic.conforming[name] != nil, let excess = message.excess, excess != 0 else {
+                detail = problem
+                break
+            }
+            finding.other = nil
+            detail = "it is \(Self.bytes(abs(excess))) \(excess < 0 ? "shorter" : "longer") than its messages"
         case .surplus(let count):
             let isAtEnd = deviation.offset + count == message.length
             if isAtEnd, growth != 0 || finding.other == nil { finding.kind = .appended }
@@ -316,14 +380,16 @@ package struct WireComparison {
     private static func growth(of name: String, on side: Side, over other: Side) -> Int {
         // While all lengths agree with the layout, they differ only by the contents of lists and payloads.
         let deviations = [side, other].flatMap { $0.traffic.deviating[name, default: [:]].values }
-        let hasMisfit = deviations.contains { LayoutChecker.misfit(of: $0.message) != nil }
+        // A changed layout shows in the shortest message too. A longer one can be wrong on its own.
+        let hasMisfit = [side, other].contains { $0.traffic.shortest(name).flatMap(LayoutChecker.misfit) != nil }
         guard hasMisfit || deviations.isEmpty || name == SentMessage.knetData else { return 0 }
         return side.traffic.growth(of: name, over: other.traffic) ?? 0
     }
 
     private static func lengthSummary(_ name: String, growth: Int, build: String) -> String? {
         guard growth != 0 else { return nil }
-        let amount = abs(growth) == 1 ? "1 byte" : "\(abs(growth)) bytes"
-        return "\(name) is \(amount) \(growth > 0 ? "longer" : "shorter") from \(build)"
+        return "\(name) is \(bytes(abs(growth))) \(growth > 0 ? "longer" : "shorter") from \(build)"
     }
+
+    private static func bytes(_ count: Int) -> String { count == 1 ? "1 byte" : "\(count) bytes" }
 }

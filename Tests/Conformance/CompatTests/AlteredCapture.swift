@@ -5,7 +5,7 @@ import TestSupport
 
 @testable import Compat
 
-/// A capture of corosync 3.1.7 over plain udpu, changed as another build would have sent it.
+/// A capture of corosync over plain udpu, changed as another build would have sent it.
 struct AlteredCapture {
     typealias Change = (inout [UInt8]) -> Void
 
@@ -31,8 +31,8 @@ struct AlteredCapture {
 
     private var datagrams: [(name: String, headers: [UInt8], payload: [UInt8])] = []
 
-    init(_ scenario: String = "form") throws {
-        let reader = try PacketReader(path: "\(TestSupport.folder)/corosync/3.1.7-udpu-\(scenario).pcap.gz")
+    init(_ scenario: String = "form", version: String = "3.1.7") throws {
+        let reader = try PacketReader(path: "\(TestSupport.folder)/corosync/\(version)-udpu-\(scenario).pcap.gz")
         var dissector = PacketDissector()
         let result = Dissection()
         while let packet = try reader.next() {
@@ -93,6 +93,12 @@ struct AlteredCapture {
 
     var traffic: Traffic {
         var reader = TrafficReader(capture: "capture.pcap", nodes: [1, 2, 3])
+        forEachPacket { packet, source in reader.read(packet, from: source, step: "") { _ in "" } }
+        return reader.traffic[""] ?? Traffic()
+    }
+
+    /// `body` also gets the node that has sent the packet.
+    func forEachPacket(_ body: (Dissection, UInt32) -> Void) {
         var dissector = PacketDissector()
         let result = Dissection()
         for (index, datagram) in datagrams.enumerated() {
@@ -111,9 +117,8 @@ struct AlteredCapture {
                 dissector.dissect(packet, into: result)
             }
             let lastByteOfSource = frame[29]
-            reader.read(result, from: UInt32(lastByteOfSource), step: "") { _ in "" }
+            body(result, UInt32(lastByteOfSource))
         }
-        return reader.traffic[""] ?? Traffic()
     }
 
     func compared(with new: AlteredCapture) -> WireComparison {

@@ -42,13 +42,32 @@ import Testing
         #expect(try Build(argument: "ours").name == "ours")
     }
 
+    @Test func aPrefixWithOnlyLibknetNeedsThisMachinesCorosync() throws {
+        let folder = try TemporaryFolder()
+        try Files.createDirectory(folder.path + "/lib64")
+        try Files.write("", to: folder.path + "/lib64/libknet.so.1")
+        do {
+            let build = try Build(name: "a", location: folder.path)
+            #expect(build.command("corosync") == ["env", "LD_LIBRARY_PATH=\(build.location)/lib64", "corosync"])
+            #expect(build.ownsKnet)
+        } catch {
+            #expect(!Files.exists("/usr/sbin/corosync"))
+            #expect(error.description.contains("has only libknet"))
+        }
+    }
+
+    @Test(arguments: 2...4) func linkFailureCutsEveryLink(links: Int) throws {
+        let addresses = (0..<links).map { "ring\($0)_addr: 10.0.\($0).1\n" }.joined()
+        let text = "totem {\nversion: 2\n}\nnodelist {\nnode {\n\(addresses)}\n}\n"
+        let pair = Pair(old: try Samples.build("a"), new: try Samples.build("b"), throughRelay: false)
+        var cell = Cell(pair: pair, scenario: .linkFailure, profile: .config, representative: .old)
+        cell.settings = try UserSettings(text: text, path: "/corosync.conf")
+        #expect(cell.trial.steps.filter { $0 != .restoreLink } == (0..<links).map { .fail(network: $0) })
+    }
+
     @Test func aPrefixMustLoadItsOwnKnetAndACryptoModule() throws {
         let folder = try TemporaryFolder()
-        try FileManager.default.createDirectory(atPath: folder.path + "/sbin", withIntermediateDirectories: true)
-        for tool in ["", "-quorumtool", "-cfgtool", "-cmapctl"] {
-            try Files.write("", to: "\(folder.path)/sbin/corosync\(tool)")
-        }
-        let build = try Build(name: "a", location: folder.path)
+        let build = try Samples.prefix(version: "3.1.7", in: folder)
         func fault(_ paths: Set<String>, ownsKnet: Bool = true) -> RunFailure.Kind? {
             LoadedLibraries.fault(
                 in: paths.union(["/usr/lib/libqb.so.100"]),

@@ -1,8 +1,22 @@
+import TestSupport
+
 @testable import Compat
 
 /// Builds and matrices that need no daemon.
 enum Samples {
     static func build(_ name: String) throws -> Build { try Build(name: name, location: Build.ours) }
+
+    /// A prefix whose programs are empty files.
+    static func prefix(version: String, in folder: TemporaryFolder) throws -> Build {
+        let path = "\(folder.path)/\(version)"
+        try Files.createDirectory(path + "/sbin")
+        for tool in ["", "-quorumtool", "-cfgtool", "-cmapctl"] {
+            try Files.write("", to: "\(path)/sbin/corosync\(tool)")
+        }
+        var build = try Build(name: version, location: path)
+        build.version = version
+        return build
+    }
 
     /// The results of cells whose runs end with `outcome`, and the tasks that were run.
     static func run(

@@ -128,6 +128,43 @@ import WireFormat
         #expect(taken.summary == "commit-token has the type of hold-cancel from new")
     }
 
+    /// Every mcast is garbled, and every token has grown to the length of some sound mcast.
+    @Test func anEqualLengthIsNoRenumbering() throws {
+        let lengths = try #require(stock.traffic.conforming["mcast"]).keys
+        let garbled = stock.changing("mcast") { $0.insertZeros(4, at: 17) }
+        for length in lengths {
+            let altered = garbled.changing("token") { $0.insertZeros(length - $0.count, at: 17) }
+            #expect(!stock.compared(with: altered).changes.map(\.kind).contains(.renumbered))
+        }
+    }
+
+    @Test(arguments: [-45, 45]) func oneWrongMessageIsNoChangeOfTheLayout(growth: Int) throws {
+        let cpg = try AlteredCapture("cpg")
+        let altered = cpg.changing("mcast") { packet in
+            guard packet.count > 1000 else { return }
+            if growth < 0 { packet.removeLast(-growth) } else { packet.insertZeros(growth, at: packet.count) }
+        }
+        let summary = "mcast from new: it is 45 bytes \(growth < 0 ? "shorter" : "longer") than its messages"
+        #expect(cpg.compared(with: altered).changes.first?.summary == summary)
+    }
+
+    @Test func aLongerHeaderIsTheOnlyChange() throws {
+        let names = ["token", "join", "commit-token", "mcast", "merge-detect", "hold-cancel"]
+        let altered = names.reduce(stock) { $0.changing($1) { $0.insertZeros(4, at: 13) } }
+        let summaries = stock.compared(with: altered).changes.map(\.summary)
+        #expect(summaries == ["the header in Totem's messages is 4 bytes longer from new"])
+    }
+
+    @Test func paddingIsNamedButIsNoChange() throws {
+        let needle = try AlteredCapture("cpg", version: "needle2.4")
+        let padded = needle.changing("mcast") { if $0.count > 1000 { $0.append(0) } }
+        #expect(
+            padded.compared(with: needle).padding?.summary.hasPrefix("mcast from old has 1 byte of padding") == true
+        )
+        #expect(padded.compared(with: needle).changes.isEmpty)
+        #expect(padded.compared(with: padded).padding == nil)
+    }
+
     @Test func theOrderOfTheSynchronisationIsCompared() throws {
         let change = try first(stock.exchanging(.cmapMcast, .nodeinfo))
         #expect(change.summary.hasSuffix("votequorum, cpg, cmap from new, but cmap, cpg, votequorum from old"))

@@ -58,7 +58,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
     /// The cases of `--quick`. Together they send nearly every kind of message, and have each kind of fault.
     static let quickSet: Set<CompatCase> = [
         .form, .rollForward, .reload, .kill, .partition, .linkFailure, .waitForAll, .cfgKill, .votes, .quorumDevice,
-        .groupLeave, .partialMessages, .bursts, .lossAndKill, .twoNodeStale, .idle, .retransmitBurst,
+        .groupLeave, .partialMessages, .bursts, .lossAndKill, .twoNodeStale, .idle, .retransmitBurst, .keyChange,
     ]
 
     /// Whether the case needs many packets, and so sets `netmtu`.
@@ -117,7 +117,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .partition: ("two different partitions, each healed", ["SRP-7-1", "SRP-7-2", "SRP-6-2"])
         case .loss: ("every node sends during packet loss", ["SRP-5.3-1", "SRP-5.5-1"])
         case .largeMessages: ("messages of 60 and 300 kB", ["TOTEM-1.3-1", "TOTEM-5.3-2", "TOTEM-6.1-2"])
-        case .linkFailure: ("the first of two links fails and recovers", ["TOTEM-6.2-1", "TOTEM-6.3-1"])
+        case .linkFailure: ("each link in turn fails and recovers", ["TOTEM-6.2-1", "TOTEM-6.3-1"])
         case .twoNode: ("two_node: one node keeps quorum, but cannot gain it", ["SVC-7.3-1", "SVC-7.3-2"])
         case .waitForAll: ("wait_for_all: no quorum until every node was seen", ["SVC-7.3-1", "SVC-7.3-2"])
         case .lastManStanding: ("last_man_standing: expected votes follow failures", ["SVC-7.3-1", "SVC-7.3-2"])
@@ -164,7 +164,9 @@ package enum CompatCase: String, Sendable, CaseIterable {
     ///
     /// Nodes 1 and 2 run different builds. `leaders` are those of the two that have the case's feature, or that can
     /// be the DC of both.
-    package func steps(nodes: Int, representative: BuildRole = .old, leaders: [Int] = [1, 2]) -> [ClusterStep] {
+    package func steps(nodes: Int, representative: BuildRole = .old, leaders: [Int] = [1, 2], links: Int = 2)
+        -> [ClusterStep]
+    {
         let all = Array(1...nodes)
         let first = 1
         let last = nodes
@@ -193,7 +195,8 @@ package enum CompatCase: String, Sendable, CaseIterable {
             ]
         case .loss: return [.lose(1), .lose(5)]
         case .largeMessages: return [.burst(3, bytes: 60_000), .burst(1, bytes: 300_000)]
-        case .linkFailure: return [.fail(network: 0), .restoreLink]
+        // The settings and the build decide which link carries the traffic.
+        case .linkFailure: return (0..<links).flatMap { [.fail(network: $0), .restoreLink] }
         case .twoNode, .waitForAll, .lastManStanding, .allowDownscale, .autoTieBreaker: return rule?.steps ?? []
         // Nodes 1 and 2 run different builds, so each build both sends and receives these requests.
         case .cfgKill: return [.request(.kill(2), on: 1), .start(2), .request(.kill(1), on: 2)]

@@ -1,10 +1,13 @@
 import FoundationEssentials
 import Laboratory
 
-/// A corosync to test: an install prefix, a root directory, or Ringbridge's own member.
+/// A corosync to test: an install prefix, a root directory, this machine's with another libknet, or Ringbridge's own
+/// member.
 package struct Build: Sendable, Hashable {
     enum Kind: String, Sendable {
         case prefix, root, ours
+        /// A prefix that has libknet, but no corosync.
+        case libknet
     }
 
     /// What `--old`, `--new` and `--build` call Ringbridge's own member.
@@ -21,7 +24,7 @@ package struct Build: Sendable, Hashable {
     /// Nil if it has none, or has not been identified.
     var pacemaker: PacemakerRelease?
 
-    /// Checks the name, and that the directory holds a corosync.
+    /// Checks the name, and that the directory holds a corosync or a libknet.
     package init(name: String, location: String) throws(CompatError) {
         let isWord = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
         guard isWord, (1...32).contains(name.count), !name.hasPrefix("."), !name.hasPrefix("-") else {
@@ -38,17 +41,25 @@ package struct Build: Sendable, Hashable {
         let resolved = URL(fileURLWithPath: location).resolvingSymlinksInPath().path
         let path = resolved == "/usr" ? "/" : resolved
         let isRoot = Files.exists(path + "/usr/bin/env")
-        let places = isRoot ? Self.programDirectories : ["sbin"]
+        let isOfKnet = !isRoot && !Files.exists(path + "/sbin/corosync") && Self.hasKnet(prefix: path)
+        kind = isRoot ? .root : isOfKnet ? .libknet : .prefix
+        self.location = path
+        let places = kind == .prefix ? ["sbin"] : Self.programDirectories
+        let home = isOfKnet ? "" : path
         for program in ["corosync", "corosync-quorumtool", "corosync-cfgtool", "corosync-cmapctl"]
-        where location.isEmpty || !places.contains(where: { Files.exists("\(path)/\($0)/\(program)") }) {
+        where location.isEmpty || !places.contains(where: { Files.exists("\(home)/\($0)/\(program)") }) {
+            guard !isOfKnet else {
+                throw CompatError(
+                    "the build \(name) has only libknet, and this machine has no \(program) to run on it; "
+                        + "install corosync here, or into '\(location)'"
+                )
+            }
             throw CompatError(
                 "the build \(name) has no \(places.count == 1 ? "sbin" : "usr/sbin")/\(program) in '\(location)'; "
-                    + "name the --prefix that corosync and its tools were installed to, a root directory, "
+                    + "name the --prefix that corosync and its tools or libknet were installed to, a root directory, "
                     + "or '\(Self.ours)'"
             )
         }
-        kind = isRoot ? .root : .prefix
-        self.location = path
     }
 
     /// Reads `NAME=DIRECTORY`, or a directory that lends its last component as the name.
@@ -61,8 +72,8 @@ package struct Build: Sendable, Hashable {
     /// `3.1.7`, or `3.1.7 with Pacemaker 2.1.5`.
     var versions: String { version + (pacemaker.map { " with Pacemaker \($0.version)" } ?? "") }
 
-    /// The major version; nil for our member, which speaks either.
-    var generation: Int? { kind == .ours ? nil : Int(version.prefix { $0 != "." }) }
+    /// The major version; nil for our member, which speaks either. The previews of corosync 3 are called 2.99.
+    var generation: Int? { kind == .ours ? nil : version.hasPrefix("2.99.") ? 3 : Int(version.prefix { $0 != "." }) }
 
     /// Whether it is this release of corosync or a later one. Our member counts as the latest.
     func isAtLeast(_ release: [Int]) -> Bool {
@@ -82,20 +93,28 @@ package struct Build: Sendable, Hashable {
 
     var system: Laboratory.System {
         let hasOwnRoot = kind == .root && location != "/"
-        return Laboratory.System(root: hasOwnRoot ? location : nil, prefix: kind == .prefix ? location : nil)
+        return Laboratory.System(root: hasOwnRoot ? location : nil, prefix: hasPrefix ? location : nil)
     }
 
+    var hasPrefix: Bool { kind == .prefix || kind == .libknet }
+
+    var ownsKnet: Bool { hasPrefix && Self.hasKnet(prefix: location) }
+
     /// The directories of a prefix that may hold its libraries.
-    var libraryDirectories: [String] {
-        guard kind == .prefix else { return [] }
-        let multiarch = Files.names(in: location + "/lib").filter { $0.hasSuffix("-linux-gnu") }.map { "lib/" + $0 }
-        return (["lib", "lib64"] + multiarch).map { location + "/" + $0 }.filter(Files.exists)
+    private static func libraryDirectories(of prefix: String) -> [String] {
+        let multiarch = Files.names(in: prefix + "/lib").filter { $0.hasSuffix("-linux-gnu") }.map { "lib/" + $0 }
+        return (["lib", "lib64"] + multiarch).map { prefix + "/" + $0 }.filter(Files.exists)
+    }
+
+    private static func hasKnet(prefix: String) -> Bool {
+        libraryDirectories(of: prefix).flatMap(Files.names).contains { $0.hasPrefix("libknet.so") }
     }
 
     /// How to run one of its programs on a host.
     func command(_ program: String) -> [String] {
-        guard kind == .prefix else { return [program] }
-        return ["env", "LD_LIBRARY_PATH=" + libraryDirectories.joined(separator: ":"), "\(location)/sbin/\(program)"]
+        guard hasPrefix else { return [program] }
+        let libraries = Self.libraryDirectories(of: location).joined(separator: ":")
+        return ["env", "LD_LIBRARY_PATH=" + libraries, kind == .prefix ? "\(location)/sbin/\(program)" : program]
     }
 
     /// A script that gives a prefix the host's own configuration and state: without `--sysconfdir` and

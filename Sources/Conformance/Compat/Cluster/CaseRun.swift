@@ -10,8 +10,11 @@ final class CaseRun {
 
     private let trial: Trial
     private let cluster: Cluster
+    private let evidence: FaultEvidence
     private var roles: [Int: BuildRole] = [:]
     private var partition: [[Int]]?
+    /// Whether the switch drops packets at random.
+    private var isLossy = false
     private var configVersion = 2
     private var ledger = VoteLedger()
     /// The running nodes whose CPG client has left the group.
@@ -21,6 +24,7 @@ final class CaseRun {
         self.trial = trial
         self.cluster = cluster
         traffic = CheckedTraffic(on: cluster)
+        evidence = FaultEvidence(on: cluster)
         pacemaker = trial.scenario.usesPacemaker ? PacemakerRun(on: cluster) : nil
         for node in allNodes {
             roles[node] = trial.scenario.initialRole(of: node, representative: trial.representative)
@@ -31,9 +35,9 @@ final class CaseRun {
 
     private var runningNodes: [Int] { cluster.nodes.keys.sorted() }
 
-    private var kills: TimedKills { TimedKills(trial: trial, cluster: cluster, traffic: traffic) }
+    private var kills: TimedKills { TimedKills(trial: trial, cluster: cluster, traffic: traffic, evidence: evidence) }
 
-    private var steady: SteadyRing { SteadyRing(trial: trial, cluster: cluster, traffic: traffic) }
+    private var steady: SteadyRing { SteadyRing(trial: trial, cluster: cluster, traffic: traffic, evidence: evidence) }
 
     /// The groups of running nodes that can reach each other.
     private var parts: [[Int]] {
@@ -65,11 +69,13 @@ final class CaseRun {
             try step(next.description) { try perform(next) }
             if let before { try expect(before, after: next) }
         }
+        try awaitRandomLoss()
         try pacemaker?.checkForCrashes()
         for node in allNodes {
             guard let complaint = cluster.log(of: node).rejectedPacket else { continue }
             throw RunFailure(.failed, "\(cluster.name(node)) has dropped a packet: \(complaint)")
         }
+        try evidence.requireEveryStrike()
     }
 
     private func step(_ name: String, _ action: () throws -> Void) throws {
@@ -103,6 +109,9 @@ final class CaseRun {
         case .restartQuickly(let node):
             try cluster.stop(node, signal: SIGKILL)
             try start([node])
+            // Among drawn faults, another one may have taken the node out of the ring.
+            guard trial.drawn == nil, let witness = runningNodes.first(where: { $0 != node }) else { break }
+            try evidence.requireQuickReturn(of: node, to: witness)
         case .joinStale(let node, let withClient): try joinStale(node, withClient: withClient)
         case .reload: try reload()
         case .changeKey:
@@ -115,14 +124,20 @@ final class CaseRun {
         case .part(let groups):
             partition = groups
             try cluster.separate(groups[0], from: groups[1])
-        case .heal, .restoreLink:
-            partition = nil
-            try cluster.drop([])
-        case .fail(let network): try cluster.drop(["ip saddr \(Trial.address(of: 0, link: network))/24"])
+            // A drawn partition can have all running nodes on one side.
+            if parts.count > 1 { try evidence.awaitDrops(of: "a packet between the parts") { $0.max() != 0 } }
+        case .heal: try heal()
+        case .fail(let network):
+            try awaitLinks()
+            try cluster.drop(["ip saddr \(Trial.address(of: 0, link: network))/24"])
+            try evidence.awaitLoss(ofLink: network, on: nodesWithOwnLinks)
+        case .restoreLink:
+            try heal()
+            try awaitLinks()
         case .lose(let percent):
             try setLoss(percent)
             try traffic.exchange(count: 50, size: 1000, among: allNodes)
-            try cluster.drop([])
+            try heal()
         case .setLoss(let percent): try setLoss(percent)
         case .killDuringLoss(let node, let lagging): try kills.kill(node, whileLagging: lagging)
         case .killMidMessage(let node): try kills.killMidMessage(node)
@@ -139,7 +154,7 @@ final class CaseRun {
             for part in parts.map(clients) { try traffic.exchange(count: count, size: bytes, among: part) }
         case .overlap(let steps): for step in steps { try perform(step) }
         case .wait(let milliseconds): try cluster.idle(for: .milliseconds(milliseconds))
-        case .freeze(let node): cluster.nodes[node]?.member.process.signal(SIGSTOP)
+        case .freeze(let node): try evidence.pause(node)
         case .thaw(let node): cluster.nodes[node]?.member.process.signal(SIGCONT)
         case .expect(let votes, let node): try cluster.nodes[node]?.member.setExpectedVotes(votes)
         case .quorum(let quorum, let nodes):
@@ -180,7 +195,41 @@ final class CaseRun {
 
     private func setLoss(_ percent: Int) throws {
         // Two lost pings in a row take a knet link down, which 5 % causes every few seconds.
-        try cluster.drop(["meta l4proto udp numgen random mod 100 < \(trial.usesKnet ? min(percent, 2) : percent)"])
+        let chance = "numgen random mod 100 < \(trial.usesKnet ? min(percent, 2) : percent)"
+        let sizes = [TimedKills.largePackets, TimedKills.smallPackets]
+        try cluster.drop(sizes.map { "meta l4proto udp \($0) \(chance)" })
+        isLossy = true
+    }
+
+    /// Only a large packet surely holds messages. Drawn steps can leave too few clients to send one.
+    private func awaitRandomLoss() throws {
+        guard isLossy, runningNodes.count > 1 else { return }
+        let needsMessages = trial.drawn == nil
+        try evidence.awaitDrops(of: needsMessages ? "a message" : "a packet") {
+            needsMessages ? $0[0] > 0 : $0.max() != 0
+        }
+    }
+
+    private func heal() throws {
+        try awaitRandomLoss()
+        isLossy = false
+        partition = nil
+        try cluster.drop([])
+    }
+
+    /// Behind the relay, the links of knet end on the node itself.
+    private var nodesWithOwnLinks: [Int] { runningNodes.filter { side(of: $0).wiring != .behindRelay } }
+
+    /// Waits until the nodes can use every link.
+    private func awaitLinks() throws {
+        for node in nodesWithOwnLinks {
+            try cluster.ask {
+                let down = try trial.links.first {
+                    try cluster.peers(of: node, over: $0).count < runningNodes.count - 1
+                }
+                return down.map { "link \($0) does not come up on \(cluster.name(node))" }
+            }
+        }
     }
 
     private func runsCorosync(_ node: Int) -> Bool { side(of: node).build.kind != .ours }
@@ -262,7 +311,7 @@ final class CaseRun {
         guard let node = cluster.nodes[number] else { return }
         let others = allNodes.filter { $0 != number }
         let position = node.log.entries.count
-        node.member.process.signal(SIGSTOP)
+        try evidence.pause(number)
         if isLong { try awaitAgreement(of: [others]) } else { try cluster.idle(for: .milliseconds(500)) }
         node.member.process.signal(SIGCONT)
         guard isLong else { return }

@@ -70,11 +70,13 @@ final class Cluster {
     private(set) var libraries: [String: Set<String>] = [:]
     /// Called whenever the clients have been served. It must not wait.
     var afterServing: (() throws -> Void)?
+    /// How long the nodes may take to reach a state.
+    let timeout: Duration
 
     private let layout: ClusterLayout
     private let directory: String
     private let program: CompatProgram
-    private let timeout: Duration
+    private let watch = ComplaintWatch()
     private let laboratory: Laboratory
     private var hosts: [Int: Laboratory.Host] = [:]
     private var startupLines: [Int: Int] = [:]
@@ -110,6 +112,8 @@ final class Cluster {
 
     var keyPaths: [String] { keyFiles.map { directory + "/" + $0 } }
 
+    var complaints: [Complaint] { watch.complaints }
+
     /// Writes a random authkey to every host, and keeps a copy.
     func installNewKey() throws {
         // The sizes that corosync-keygen writes.
@@ -131,6 +135,7 @@ final class Cluster {
     /// Powers the hosts off and removes their disks.
     func end() {
         _ = compat_capture_drain(capture.number, captured.number)
+        watch.read(during: timeline.currentStep)
         for host in hosts.values { host.powerOff() }
         nodes = [:]
         programs = []
@@ -203,6 +208,7 @@ final class Cluster {
     }
 
     func serve() throws {
+        watch.read(during: timeline.currentStep)
         let dropped = compat_capture_drain(capture.number, captured.number)
         guard dropped == 0 else {
             throw RunFailure(
@@ -264,6 +270,7 @@ final class Cluster {
             ? try OwnMember(node: node, dialect: side.dialect, program: program, on: host, log: log)
             : try DaemonMember(side.build, node: node, on: host, log: log)
         programs.append(member.process)
+        try watch.follow(log, node: node, build: side.build.name)
         if withClient { try member.perform(.joinGroup) }
         let client = DeliveryAudit.Client(node: UInt32(node), start: programs.count)
         nodes[node] = Node(member, client: client, build: side.build, host: host, companions: companions)
@@ -287,14 +294,11 @@ final class Cluster {
         let loaded = LoadedLibraries.of(process: process)
         libraries[node.build.name, default: []].formUnion(loaded)
         note("node \(number): loaded \(loaded.sorted().joined(separator: " "))")
-        let ownsKnet = node.build.libraryDirectories.contains {
-            Files.names(in: $0).contains { $0.hasPrefix("libknet.so") }
-        }
         let usesKnet = side.wiring == .behindRelay || side.wiring == .direct && !side.hasCorosync2
         if let fault = LoadedLibraries.fault(
             in: loaded,
             of: node.build,
-            ownsKnet: ownsKnet,
+            ownsKnet: node.build.ownsKnet,
             profile: layout.profile,
             usesKnet: usesKnet
         ) {
@@ -358,6 +362,7 @@ final class Cluster {
         let earlier = Files.lines("\(directory)/node\(node)-relay.log").count
         let guardian = try start("guard", "--no-reset")
         let relay = try start("relay", "--retry")
+        try watch.follow(relay.log, node: node, build: "relay")
         try wait {
             if let ending = relay.ending {
                 throw RunFailure(relay.status == 2 ? .unsupported : .laboratory, "the relay \(ending)")
@@ -372,13 +377,24 @@ final class Cluster {
 
     /// Drops the packets that match one of these nftables expressions, and no others.
     func drop(_ matches: [String]) throws {
-        let rules = matches.map { "\($0) drop\n" }.joined()
+        let rules = matches.map { "\($0) counter drop\n" }.joined()
         let script =
             """
             add table bridge compat\ndelete table bridge compat\ntable bridge compat { chain forward { type filter \
             hook forward priority 0;\n\(rules)}\n}
             """
         try Command.require(laboratory.enterSwitch + ["nft", script], to: "filter packets with nft")
+    }
+
+    /// How many packets each expression of the latest ``drop(_:)`` has matched.
+    func droppedPackets() throws -> [Int] {
+        let lines = try Command.require(laboratory.enterSwitch + ["nft", "list table bridge compat"], to: "ask nft")
+        return lines.compactMap { $0.firstMatch(of: /counter packets ([0-9]+)/).flatMap { Int($0.1) } }
+    }
+
+    /// The other running nodes that a node's daemon believes it can reach over a link.
+    func peers(of node: Int, over link: Int) throws -> [Int] {
+        try nodes[node]?.member.reachable(among: nodes.keys.sorted().filter { $0 != node }, over: link) ?? []
     }
 
     /// Has the switch deliver an Ethernet frame, which the capture does not record.

@@ -34,25 +34,31 @@ enum Command {
         }
     }
 
-    /// Runs a program that sets the laboratory up, and must succeed.
-    static func require(_ arguments: [String], to purpose: String) throws {
+    /// Runs a program that sets the laboratory up, and must succeed. Returns its output.
+    @discardableResult
+    static func require(_ arguments: [String], to purpose: String) throws -> [String] {
         let answer = try run(arguments)
         guard answer.status == 0 else {
             throw RunFailure(.laboratory, "cannot \(purpose): \(answer.lines.joined(separator: "; "))")
         }
+        return answer.lines
     }
 }
 
-/// Splits the output of a child into lines, without waiting for it.
+/// Splits the output of a child, or a growing file, into lines, without waiting for it.
 struct LineReader {
     private var partial: [UInt8] = []
 
     mutating func lines(from child: ChildProcess) -> [String] {
         guard let pipe = child.output?.descriptor.number else { return [] }
+        return lines(from: pipe)
+    }
+
+    mutating func lines(from descriptor: Int32) -> [String] {
         var lines: [String] = []
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 65536) { buffer in
             guard var start = buffer.baseAddress else { return }
-            let end = start + max(0, read(pipe, start, buffer.count))
+            let end = start + max(0, read(descriptor, start, buffer.count))
             while start < end {
                 let newline = memchr(start, 10, end - start)?.assumingMemoryBound(to: UInt8.self)
                 // The fields that matter precede the text of a message, which can be long.

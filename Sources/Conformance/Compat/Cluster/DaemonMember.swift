@@ -59,6 +59,20 @@ final class DaemonMember: Member {
 
     func report() throws -> QuorumReport { QuorumReport(quorumtool: try tool("corosync-quorumtool", ["-s"]).lines) }
 
+    func reachable(among peers: [Int], over link: Int) throws -> [Int] {
+        guard build.generation != 2 else {
+            // status = Marking ringid 0 interface 10.77.2.1 FAULTY
+            let lines = try tool("corosync-cfgtool", ["-s"]).lines
+            return lines.contains { $0.contains("ringid \(link) ") && $0.contains("FAULTY") } ? [] : peers
+        }
+        // stats.knet.node2.link0.connected (u8) = 1
+        let keys = peers.map { "stats.knet.node\($0).link\(link).connected" }
+        let lines = try tool("corosync-cmapctl", ["-m", "stats", "-g"] + keys).lines
+        return zip(peers, keys).filter { _, key in lines.contains { $0.hasPrefix(key) && $0.hasSuffix("= 1") } }.map(
+            \.0
+        )
+    }
+
     func configVersion() throws -> Int? {
         // totem.config_version (u64) = 3
         let line = try tool("corosync-cmapctl", ["-g", "totem.config_version"]).lines.first

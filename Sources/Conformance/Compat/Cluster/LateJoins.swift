@@ -31,8 +31,9 @@ struct LateJoins {
         let reader = try PacketReader(path: capture)
         var frames: [[UInt8]] = []
         try CaptureReading.forEachPacket(of: [capture], keys: keys) { packet in
+            // On every link, an address ends with the number of its node.
             guard let recorded = try reader.next(), packet.message.description == "join",
-                packet.content.source?.description == Trial.address(of: sender, link: 0)
+                packet.content.source?.description.hasSuffix(".\(sender)") == true
             else { return }
             var frame = Array(recorded.bytes)
             // A veth leaves the checksum unfinished, and zero means that there is none.

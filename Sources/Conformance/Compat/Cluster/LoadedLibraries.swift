@@ -27,7 +27,7 @@ enum LoadedLibraries {
             )
         }
         let own =
-            build.kind != .prefix ? [] : ["libtotem_pg."] + (ownsKnet ? ["libknet.", "crypto_", "compress_"] : [])
+            (build.kind == .prefix ? ["libtotem_pg."] : []) + (ownsKnet ? ["libknet.", "crypto_", "compress_"] : [])
         for path in loaded.sorted()
         where own.contains(where: { file(of: path).hasPrefix($0) }) && !path.hasPrefix(build.location + "/") {
             return RunFailure(

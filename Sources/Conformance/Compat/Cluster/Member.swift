@@ -19,6 +19,8 @@ protocol Member: AnyObject {
     func send(_ load: Load, inParts: Bool)
     func perform(_ request: NodeRequest) throws
     func report() throws -> QuorumReport
+    /// Those of `peers` to which its transport considers this link to be up.
+    func reachable(among peers: [Int], over link: Int) throws -> [Int]
     func configVersion() throws -> Int?
     /// The `config_version` that each node has announced to this one; nil if that cannot be observed.
     func announcedVersions() throws -> [Int: Int]?
@@ -57,6 +59,11 @@ final class HostProgram {
         return LoadedLibraries.lines(ofProcFile: "/proc/\(parent)/task/\(parent)/children").first?.split(separator: " ")
             .first
             .flatMap { Int32($0) } ?? HostProcess.started(by: parent)?.pid
+    }
+
+    var isStopped: Bool {
+        guard let identifier else { return false }
+        return !LoadedLibraries.lines(ofProcFile: "/proc/\(identifier)/status", containing: "State:\tT").isEmpty
     }
 
     func signal(_ number: Int32) {

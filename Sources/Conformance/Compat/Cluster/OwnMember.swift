@@ -12,8 +12,15 @@ final class OwnMember: Member {
     private var reader = LineReader()
     /// The fields of the last event of each name.
     private var latest: [Substring: [Substring: Substring]] = [:]
+    /// The links of knet that are up, each as its node and its number.
+    private var links: Set<[Int?]> = []
+    private var faultyNetworks: Set<Int?> = []
+    private let usesKnet: Bool
+    /// The signal that stops it can overtake commands, which it then refuses.
+    private var isDisconnected = false
 
     init(node: Int, dialect: String, program: CompatProgram, on host: Laboratory.Host.Access, log: String) throws {
+        usesKnet = dialect == "corosync-3"
         let options = ["--config", "/etc/corosync/corosync.conf", "--name", "node\(node)", "--dialect", dialect]
         process = try HostProgram(
             [program.path, "node"] + options + ["--state", "/var/lib/ringbridge"],
@@ -29,13 +36,16 @@ final class OwnMember: Member {
         try reader.lines(from: process.child).compactMap { line in
             let words = line.utf8.split(separator: UInt8(ascii: " ")).map { Substring($0) }
             guard let name = words.first else { return nil }
-            guard name != "error" else { throw RunFailure(.failed, "ringbridge node reports \(line)") }
+            guard name != "error" || isDisconnected else {
+                throw RunFailure(.failed, "ringbridge node reports \(line)")
+            }
             var fields: [Substring: Substring] = [:]
             for word in words.dropFirst().reversed() {
                 if let sign = word.firstIndex(of: "=") { fields[word[..<sign]] = word[sign...].dropFirst() }
             }
             latest[name] = fields
             if name == "ring" { formations += 1 }
+            if name == "link" || name == "network" { recordLinkEvent(fields) }
             if name == "group" { return .view(Self.numbers(fields["nodes"])) }
             guard name == "message", let sender = UInt32(fields["from"] ?? ""),
                 let length = Int(fields["length"] ?? ""),
@@ -75,6 +85,10 @@ final class OwnMember: Member {
         return report
     }
 
+    func reachable(among peers: [Int], over link: Int) -> [Int] {
+        peers.filter { usesKnet ? links.contains([$0, link]) : !faultyNetworks.contains(link) }
+    }
+
     func configVersion() -> Int? { Int(latest["configuration"]?["version"] ?? "") }
 
     func announcedVersions() -> [Int: Int]? { nil }
@@ -83,7 +97,14 @@ final class OwnMember: Member {
 
     func reload() { write("reread") }
 
-    func disconnect() {}
+    func disconnect() { isDisconnected = true }
+
+    private func recordLinkEvent(_ fields: [Substring: Substring]) {
+        let number = Int(fields["number"] ?? "")
+        let link = [Int(fields["node"] ?? ""), number]
+        if fields["up"] == "yes" { links.insert(link) } else { links.remove(link) }
+        if fields["faulty"] == "yes" { faultyNetworks.insert(number) } else { faultyNetworks.remove(number) }
+    }
 
     private static func numbers(_ list: Substring?) -> [UInt32] {
         (list ?? "").split(separator: ",").compactMap { UInt32($0) }.sorted()

@@ -5,12 +5,15 @@ struct SteadyRing {
     private static let idleTime = Duration.seconds(12)
     /// Long enough for the five rotations after which a node asks for a message, and too short for `fail_recv_const`.
     private static let lossTime = Duration.milliseconds(250)
-    /// Each fills a packet. A token has room for 30 requests.
-    private static let burst = (count: 90, size: 1400)
+    /// How many messages a token can ask for.
+    private static let retransmitLimit = 30
+    /// Each fills a packet.
+    private static let burst = (count: 3 * retransmitLimit, size: 1400)
 
     let trial: Trial
     let cluster: Cluster
     let traffic: CheckedTraffic
+    let evidence: FaultEvidence
 
     func idle() throws {
         let token = Duration.milliseconds(trial.settings?.token ?? 0)
@@ -26,6 +29,9 @@ struct SteadyRing {
             for node in nodes { _ = traffic.send(count: Self.burst.count, size: Self.burst.size, from: node) }
             try cluster.serve()
             try cluster.idle(for: Self.lossTime)
+            try evidence.awaitDrops(of: "more packets than a token can ask for", within: .seconds(2)) {
+                $0[0] > Self.retransmitLimit
+            }
             try cluster.drop([])
         }
     }

@@ -1,17 +1,21 @@
 import Glibc
 
 /// Kills a node at a point of the protocol that an ordinary kill would hardly ever hit. If a build does not reach that
-/// point in time, the node is killed all the same.
+/// point in time, the node is killed all the same, but the run cannot pass.
 struct TimedKills {
     /// Pings, joins and tokens are shorter. `sync.service-build` and the fragments of knet's smallest MTU are longer.
     static let largePackets = "ip length > 500"
+    static let smallPackets = "ip length <= 500"
     /// Long enough for the token to go round, and too short for knet to take a link down.
     private static let rotation = Duration.milliseconds(150)
+    /// How much longer a kill waits for the loss that is to precede it. The token must not time out meanwhile.
+    private static let longestDelay = Duration.seconds(2)
     private static let longestFormation = Duration.seconds(10)
 
     let trial: Trial
     let cluster: Cluster
     let traffic: CheckedTraffic
+    let evidence: FaultEvidence
 
     /// The next ring has to recover the packets that `lagging` has missed.
     func kill(_ victim: Int, whileLagging lagging: Int) throws {
@@ -36,7 +40,7 @@ struct TimedKills {
             let holder = cluster.nodes[previous]?.member.process
         else { return }
         // The token waits at the stopped node while the others fill their queues.
-        holder.signal(SIGSTOP)
+        try evidence.pause(previous)
         _ = traffic.send(count: 1, size: 100, from: next)
         try cluster.idle(for: Self.rotation)
         _ = traffic.send(count: 1, size: 2000, from: victim)
@@ -62,12 +66,14 @@ struct TimedKills {
         try cluster.drop(["ip saddr \(trial.addresses(of: victim)) \(Self.largePackets)"])
         try launch()
         try kill(victim, within: Self.longestFormation) { witness.formations > earlier }
+        if witness.formations == earlier { evidence.missed(because: "no synchronisation had begun") }
         try cluster.awaitStart(of: node)
     }
 
     private func kill(_ victim: Int, within limit: Duration, once isDue: () -> Bool) throws {
         let deadline = ContinuousClock.now + limit
         while !isDue(), ContinuousClock.now < deadline { try cluster.idle(for: .milliseconds(1)) }
+        try evidence.awaitDrops(of: "the packets that the kill needs", within: Self.longestDelay) { !$0.contains(0) }
         try cluster.stop(victim, signal: SIGKILL)
         try cluster.drop([])
     }

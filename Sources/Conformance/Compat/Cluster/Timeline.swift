@@ -9,6 +9,8 @@ struct Timeline {
 
     var startedNodes: Set<UInt32> { Set(starts.map(\.node)) }
 
+    var currentStep: String { steps.last?.name ?? "" }
+
     mutating func start(_ node: Int, build: String) { starts.append((UInt32(node), Self.now, build)) }
 
     mutating func beginStep(_ name: String) { steps.append((name, Self.now)) }

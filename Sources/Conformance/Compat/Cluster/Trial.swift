@@ -110,7 +110,12 @@ struct Trial: Sendable, Hashable {
             let senior: BuildRole = now.isOlder(than: was) ? .new : .old
             leaders = [senior == representative ? 1 : 2]
         }
-        return scenario.steps(nodes: scenario.nodes, representative: representative, leaders: leaders)
+        return scenario.steps(
+            nodes: scenario.nodes,
+            representative: representative,
+            leaders: leaders,
+            links: links.count
+        )
     }
 
     private var quorumSettings: [String] {

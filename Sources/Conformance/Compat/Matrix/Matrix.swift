@@ -15,6 +15,14 @@ struct Pair: Sendable, Hashable {
 
     var hasPacemaker: Bool { old.build.pacemaker != nil && new.build.pacemaker != nil }
 
+    /// What to do instead, if these builds cannot share a ring in any profile.
+    var hint: String? {
+        guard !isThroughRelay, let was = old.build.generation, let now = new.build.generation, (was == 2) != (now == 2)
+        else { return nil }
+        return "corosync 2 and 3 have different protocols; to test an upgrade through the relay, add --relay"
+            + (was == 2 ? "" : " and name corosync 2 as the old build")
+    }
+
     /// `old+new`, or `old+relay+new`.
     var name: String { old.build.name + (isThroughRelay ? "+relay+" : "+") + new.build.name }
 }
@@ -29,6 +37,8 @@ struct Cell: Sendable, Hashable {
     var seed: UInt64?
     /// Of the profile `config`.
     var settings: UserSettings?
+    /// Whether it was selected only in case both builds accept its profile.
+    var mayBeRefused = false
 
     var trial: Trial {
         Trial(
@@ -121,7 +131,8 @@ package struct CellSelection: Sendable {
                                 profile: profile,
                                 representative: $0,
                                 seed: seed,
-                                settings: settings
+                                settings: settings,
+                                mayBeRefused: isOptional(profile)
                             )
                         }
                     }
@@ -137,8 +148,13 @@ package struct CellSelection: Sendable {
     private func profiles(of scenario: CompatCase) -> [CompatProfile] {
         if let settings { return scenario.runs(with: settings) ? [.config] : [] }
         guard profiles.isEmpty else { return scenario.profiles.filter(profiles.contains) }
-        // A default build of upstream's main refuses to run without encryption.
-        return isQuick && !cases.contains(scenario)
-            ? [scenario == .linkFailure ? .twoLinks : .encrypted] : scenario.defaultProfiles
+        return isQuick && !cases.contains(scenario) && scenario != .form && scenario != .linkFailure
+            ? [.encrypted] : scenario.defaultProfiles
+    }
+
+    /// A default build of upstream's main refuses to run without encryption, and must still pass the quick set.
+    private func isOptional(_ profile: CompatProfile) -> Bool {
+        isQuick && profiles.isEmpty && [.defaults, .plain, .hashed].contains(profile)
+            && !cases.contains { $0.defaultProfiles.contains(profile) }
     }
 }

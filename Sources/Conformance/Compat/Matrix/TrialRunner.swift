@@ -40,6 +40,9 @@ struct TrialRunner: Sendable {
             }
             cluster.end()
             record.libraries = cluster.libraries
+            record.complaints = cluster.complaints
+            record.lastStep = cluster.timeline.currentStep
+            record.hasFormedRing = run.traffic.hasExchanged
             // A pair that exchanges nothing has not failed because of a feature.
             let hasFailed = record.failure?.kind == .failed && run.traffic.hasExchanged
             record.rules = UpgradeRule.rules(of: trial, discarded: cluster.discardedMessages, hasFailed: hasFailed)

@@ -16,6 +16,11 @@ struct RunRecord: Sendable {
     /// The first lines of `ringbridge analyze`, for a failed run.
     var diagnosis: [String] = []
     var rules: [UpgradeRule] = []
+    /// Oldest first.
+    var complaints: [Complaint] = []
+    var lastStep = ""
+    /// Whether two nodes have received each other's messages.
+    var hasFormedRing = false
 
     var word: String { failure?.kind.rawValue ?? "passed" }
 
@@ -80,10 +85,11 @@ struct CellResult: Sendable {
 
     var hasFailedRun: Bool { Self.count(.failed, in: runs) > 0 }
 
-    /// Whether the new build has refused the configuration, and nothing shows that the old one would too.
+    /// Whether the new build has refused a configuration that it must accept, and nothing shows that the old one would too.
     var isRefusedByNewBuild: Bool {
         let refusers = Set((runs + controls.flatMap(\.runs)).compactMap { $0.failure?.refuser })
-        return cell.pair.old.build.name != cell.pair.new.build.name && refusers == [cell.pair.new.build.name]
+        return !cell.mayBeRefused && cell.pair.old.build.name != cell.pair.new.build.name
+            && refusers == [cell.pair.new.build.name]
     }
 
     var verdict: Verdict { judgement.verdict }
@@ -95,6 +101,26 @@ struct CellResult: Sendable {
     }
 
     var rules: [UpgradeRule] { Set(runs.flatMap(\.rules)).sorted { $0.text < $1.text } }
+
+    /// The complaints of the run that shows the verdict, or else of another one that has failed.
+    var complaints: [Complaint] {
+        guard hasFailedRun else { return [] }
+        let failed = ([evidence].compactMap { $0 } + runs).filter { $0.failure?.kind == .failed }
+        return failed.lazy.map(firstComplaints).first { !$0.isEmpty } ?? []
+    }
+
+    /// The first complaint of a failed run, and the first of its last step if that is another. What a build also logs
+    /// when the case passes explains nothing.
+    func firstComplaints(in run: RunRecord) -> [Complaint] {
+        let passed = (runs + controls.flatMap(\.runs)).filter { $0.failure == nil }
+        let harmless = Set(passed.flatMap(\.complaints).map(\.pattern))
+        let suspects = run.complaints.filter { !harmless.contains($0.pattern) }
+        guard run.failure != nil, let first = suspects.first else { return [] }
+        guard let later = suspects.first(where: { $0.step == run.lastStep }), later.pattern != first.pattern else {
+            return [first]
+        }
+        return [first, later]
+    }
 
     /// The run that shows the verdict.
     var evidence: RunRecord? { judgement.cause ?? runs.first }

@@ -17,11 +17,22 @@ struct WireSurvey: Sendable, Equatable {
 
     /// How often each feature occurs.
     var counts: [Feature: Int] = [:]
+    /// The first wording of each problem. Its feature lacks the numbers, so that its repetitions count as one.
+    var wordings: [Feature: String] = [:]
 
     /// Bounds the features of a build that sends garbage.
     private static let limit = 5000
 
-    mutating func add(_ other: WireSurvey) { counts.merge(other.counts, uniquingKeysWith: +) }
+    mutating func add(_ other: WireSurvey) {
+        counts.merge(other.counts, uniquingKeysWith: +)
+        wordings.merge(other.wordings) { first, _ in first }
+    }
+
+    /// Without the known kinds of messages, which also depend on the roles that the build's nodes had.
+    var withoutKinds: WireSurvey {
+        let kept = counts.filter { $0.key.aspect != .kind || $0.key.message.hasSuffix(".unknown") }
+        return WireSurvey(counts: kept, wordings: wordings)
+    }
 
     private mutating func note(_ aspect: Feature.Aspect, _ message: String, _ detail: String = "") {
         let feature = Feature(aspect: aspect, message: message, detail: detail)
@@ -35,7 +46,9 @@ struct WireSurvey: Sendable, Equatable {
         note(.kind, message)
         if let dialect = packet.dialect { note(.dialect, "any", dialect.name.description) }
         if !packet.problems.isEmpty, let problem = packet.problems.strings.first {
-            note(.undecoded, message, String(problem.replacing(/[0-9]+/, with: "N").prefix(120)))
+            let feature = Feature(aspect: .undecoded, message: message, detail: problem.filter { !$0.isNumber })
+            note(.undecoded, message, feature.detail)
+            if counts[feature] == 1 { wordings[feature] = String(problem.prefix(120)) }
         }
         // The length of these messages depends on the load, or on the current contents of their lists.
         if !Self.variable.contains(message) { note(.length, message, "\(packet.content.length)") }

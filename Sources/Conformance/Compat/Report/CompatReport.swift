@@ -1,29 +1,5 @@
 /// The outcome of a matrix, and what its four formats share.
 package struct CompatReport: Sendable {
-    /// Something that only one build of a pair sends.
-    struct WireDifference: Sendable, Encodable, Equatable {
-        var sentOnlyBy: String
-        var message: String
-        var aspect: String
-        var detail: String
-        var profiles: [String]
-        var count: Int
-
-        static let columns = ["only from", "message", "what", "count", "profiles"]
-
-        var row: [String] { [sentOnlyBy, message, text, "\(count)", profiles.joined(separator: ", ")] }
-
-        private var text: String {
-            switch WireSurvey.Feature.Aspect(rawValue: aspect) {
-            case .kind: "this kind of message"
-            case .dialect: "the dialect \(detail)"
-            case .length: "a length of \(detail) bytes"
-            case .flag: "the bit \(detail)"
-            case .undecoded, nil: "undecoded: \(detail)"
-            }
-        }
-    }
-
     /// The cells of one pair.
     struct Section: Sendable {
         var pair: Pair
@@ -38,6 +14,11 @@ package struct CompatReport: Sendable {
 
         var rules: [UpgradeRule] { Set(results.flatMap(\.rules)).sorted { $0.text < $1.text } }
 
+        /// Whether a mixed cluster has got as far as sending packets.
+        var hasTraffic: Bool { results.contains { $0.runs.contains(where: \.hasTraffic) } }
+
+        var hasFormedRing: Bool { results.contains(where: \.hasFormedRing) }
+
         /// A result for each representative.
         subscript(scenario: CompatCase, profile: CompatProfile) -> [CellResult] {
             results.filter { $0.cell.scenario == scenario && $0.cell.profile == profile }
@@ -50,61 +31,11 @@ package struct CompatReport: Sendable {
                 let same = groups.firstIndex {
                     $0[0].verdict == result.verdict && $0[0].reason == result.reason
                         && $0[0].cell.seed == result.cell.seed
+                        && $0[0].complaints.first?.pattern == result.complaints.first?.pattern
                 }
                 if let same { groups[same].append(result) } else { groups.append([result]) }
             }
             return groups
-        }
-
-        /// Nil if the packets cannot be told apart by build: the builds are the same, or the relay has rewritten them.
-        var wireDifferences: [WireDifference]? {
-            guard pair.old.build != pair.new.build, !pair.isThroughRelay else { return nil }
-            let names = [pair.old.build.name, pair.new.build.name]
-            var differences: [WireDifference] = []
-            var overall = [WireSurvey(), WireSurvey()]
-            var byProfile: [CompatProfile: [WireSurvey]] = [:]
-            for result in results where !result.isInherited {
-                // A run with a build that has refused to start, or that was cut short by a defect, would make the
-                // other's traffic look special.
-                for run in result.runs where run.hasTraffic {
-                    for (side, name) in names.enumerated() {
-                        overall[side].add(run.wire[name] ?? WireSurvey())
-                        byProfile[result.cell.profile, default: [WireSurvey(), WireSurvey()]][side].add(
-                            run.wire[name] ?? WireSurvey()
-                        )
-                    }
-                }
-            }
-            for side in 0...1 {
-                let everywhere = Set(overall[side].features(absentFrom: overall[1 - side]).map(\.feature))
-                for profile in profiles {
-                    guard let surveys = byProfile[profile] else { continue }
-                    // Lengths include the envelope, and so are compared within a profile. The few runs of a profile can
-                    // miss anything else.
-                    for (feature, count) in surveys[side].features(absentFrom: surveys[1 - side])
-                    where feature.aspect == .length || everywhere.contains(feature) {
-                        let key = (names[side], feature.message, feature.aspect.rawValue, feature.detail)
-                        if let index = differences.firstIndex(where: {
-                            ($0.sentOnlyBy, $0.message, $0.aspect, $0.detail) == key
-                        }) {
-                            differences[index].profiles.append(profile.rawValue)
-                            differences[index].count += count
-                        } else {
-                            differences.append(
-                                WireDifference(
-                                    sentOnlyBy: key.0,
-                                    message: key.1,
-                                    aspect: key.2,
-                                    detail: key.3,
-                                    profiles: [profile.rawValue],
-                                    count: count
-                                )
-                            )
-                        }
-                    }
-                }
-            }
-            return differences
         }
     }
 
@@ -169,6 +100,24 @@ package struct CompatReport: Sendable {
 }
 
 extension CellResult {
+    var hasFormedRing: Bool { runs.contains { $0.failure == nil || $0.hasFormedRing } }
+
+    /// The complaints, except one that the reason quotes already.
+    var quotations: [String] {
+        let reason = reason
+        let unquoted = complaints.filter { complaint in
+            let words = complaint.line.drop { $0 != "]" }.dropFirst(2)
+            return !reason.contains(words.isEmpty ? complaint.line[...] : words)
+        }
+        return unquoted.map(\.text)
+    }
+
+    /// Saves a search of the logs.
+    var silence: String? { hasFailedRun && complaints.isEmpty ? "no daemon has logged a complaint" : nil }
+
+    /// What to do instead, if that is known.
+    var hint: String? { verdict == .pass ? nil : cell.pair.hint }
+
     /// How the builds have fared alone, if they were run alone.
     var controlSummary: String? {
         guard !controls.isEmpty else { return nil }

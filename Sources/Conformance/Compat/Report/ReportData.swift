@@ -32,7 +32,9 @@ extension CompatReport {
             var accepted, inherited: Bool
             var runs: [Run]
             var controls: [Control]
+            var complaints: [Complaint]
             var firstDifference: WireChange?
+            var hint: String?
             var seed: UInt64?
         }
 
@@ -113,7 +115,9 @@ extension CompatReport {
             inherited: result.isInherited,
             runs: result.runs.map(Document.Run.init),
             controls: result.controls.map { Document.Control(build: $0.build, runs: $0.runs.map(Document.Run.init)) },
+            complaints: result.complaints,
             firstDifference: result.firstDifference,
+            hint: result.hint,
             seed: result.cell.seed
         )
     }

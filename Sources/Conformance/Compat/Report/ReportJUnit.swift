@@ -25,7 +25,8 @@ extension CompatReport {
         let name = String(result.cell.name.dropFirst(result.cell.pair.name.count + 1))
         var test = JUnit.Case(name, seconds: Self.time(of: [result]))
         if let outcome = outcome(of: result) {
-            let parts = [change(of: result) ?? result.verdict.text, result.firstDifference?.summary, result.reason]
+            let verdict = change(of: result) ?? result.verdict.text
+            let parts: [String?] = [verdict, result.quotations.first, result.firstDifference?.summary, result.reason]
             let message = parts.compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: ": ")
             test.verdict = (outcome, message, result.explanation)
         }

@@ -59,7 +59,7 @@ extension CompatReport {
             text += table(["rule", "evidence"], section.rules.map { [escaped($0.rule), escaped($0.evidence)] })
         }
         text += section.problems.map(details).joined()
-        return text + wireDiff(of: section) + "<p>\(escaped(Coverage(section).text))</p>\n"
+        return text + wireDiff(of: section) + "<p>\(escaped(section.coverageLine))</p>\n"
     }
 
     private func wireDiff(of section: Section) -> String {
@@ -67,7 +67,7 @@ extension CompatReport {
         let changes = WireDiff(section.results).lines
         var text = preformatted(changes)
         if !differences.isEmpty { text += table(WireDifference.columns, differences.map { $0.row.map(escaped) }) }
-        return "<h3>Wire diff</h3>\n" + (text.isEmpty ? "<p>No difference was found.</p>\n" : text)
+        return "<h3>Wire diff</h3>\n" + (text.isEmpty ? "<p>Wire diff: \(section.emptyWireDiff).</p>\n" : text)
     }
 
     private func preformatted(_ lines: [String]) -> String {
@@ -97,8 +97,11 @@ extension CompatReport {
     private func details(_ group: [CellResult]) -> String {
         let first = group[0]
         var text = "<section class=\"problem \(first.verdict.kind.prefix { $0 != " " })\">\n"
-        text += "<h3>\(escaped(first.verdict.text))</h3>\n" + preformatted(first.firstDifference?.lines() ?? [])
-        text += "<p>\(escaped(first.reason))</p>\n"
+        text += "<h3>\(escaped(first.verdict.text))</h3>\n"
+        text += preformatted(first.quotations + (first.firstDifference?.lines() ?? []))
+        for remark in [first.reason, first.silence, first.hint].compactMap({ $0 }) {
+            text += "<p>\(escaped(remark))</p>\n"
+        }
         for result in group {
             let runs =
                 result.runs.enumerated().map { ("run \($0.offset + 1)", $0.element) }
@@ -112,10 +115,9 @@ extension CompatReport {
                     run.directory.map { directory in
                         files.map { "<a href=\"\(escaped(directory))/\($0.1)\">\($0.0)</a>" }
                     } ?? []
-                return [
-                    escaped(name), escaped(run.word + (run.failure.map { ": " + $0.reason } ?? "")),
-                    links.joined(separator: " "),
-                ]
+                let outcome = run.word + (run.failure.map { ": " + $0.reason } ?? "")
+                let lines = [outcome] + result.firstComplaints(in: run).map(\.text)
+                return [escaped(name), lines.map(escaped).joined(separator: "<br>"), links.joined(separator: " ")]
             }
             let summary = [result.cell.name, result.controlSummary].compactMap { $0 }.joined(separator: ": ")
             text += "<details id=\"\(escaped(result.cell.name))\"><summary>\(escaped(summary))</summary>\n"

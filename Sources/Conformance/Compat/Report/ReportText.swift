@@ -49,27 +49,33 @@ extension CompatReport {
 }
 
 extension CellResult {
-    /// Why the cell has not passed, beginning with the first difference on the wire.
+    /// Why the cell has not passed, beginning with the daemons' first complaint and the first difference on the wire.
     var explanation: [String] {
         let files = evidence?.directory.map { "files: \($0)" }
         let command = verdict == .unsupported ? nil : "repeat: \(cell.command)"
         let rules = verdict == .restricted ? [] : rules.map { "rule: " + $0.text }
-        let details = [controlSummary, files, command].compactMap { $0 }
-        return (firstDifference?.lines() ?? []) + [reason] + rules + details
+        let details = [silence, hint.map { "hint: " + $0 }, controlSummary, files, command].compactMap { $0 }
+        return quotations + (firstDifference?.lines() ?? []) + [reason] + rules + details
     }
 }
 
 extension CompatReport.Section {
     /// The pair's wire diff and coverage.
     var wireLines: [String] {
-        let coverage = Coverage(self).text
-        guard let differences = wireDifferences else { return [coverage] }
+        guard let differences = wireDifferences else { return [coverageLine] }
         let changes = WireDiff(results).lines
-        var lines = [changes.isEmpty && differences.isEmpty ? "Wire diff: none." : "Wire diff:"] + changes
+        var lines = [changes.isEmpty && differences.isEmpty ? "Wire diff: \(emptyWireDiff)." : "Wire diff:"] + changes
         if !differences.isEmpty {
-            lines += [""] + TextTable.lines([CompatReport.WireDifference.columns] + differences.map(\.row))
+            lines += [""] + TextTable.lines([WireDifference.columns] + differences.map(\.row))
         }
-        return lines + ["", coverage]
+        return lines + ["", coverageLine]
+    }
+
+    /// Why the wire diff has no entry.
+    var emptyWireDiff: String { hasTraffic ? "none" : "not made, because no mixed cluster has run" }
+
+    var coverageLine: String {
+        hasFormedRing ? Coverage(self).text : "Coverage: none, because no mixed cluster has formed a ring."
     }
 }
 

@@ -21,7 +21,9 @@ extension CellResult {
         // A single control leaves nothing to compare with.
         let controls = controls.count == 1 ? [] : controls
         let alone = WireComparison(cell.trial, runs: controls.flatMap(\.runs))?.changes ?? []
-        return alone.isEmpty ? WireComparison(cell.trial, runs: runs)?.changes ?? [] : alone
+        let mixed = WireComparison(cell.trial, runs: runs)
+        // Padding harms only the receiver of that very packet.
+        return (alone.isEmpty ? mixed?.changes ?? [] : alone) + [mixed?.padding].compactMap { $0 }
     }
 
     /// The change that most likely explains why the cell has failed.
@@ -49,7 +51,8 @@ struct WireDiff {
         var named: Set<String> = []
         func unnamed(_ changes: [WireChange]) -> [WireChange] { changes.filter { named.insert($0.message).inserted } }
         changes = unnamed(results.compactMap(\.firstDifference))
-        notes = unnamed(WireComparison(trial, runs: passed)?.changes ?? [])
+        let tolerated = WireComparison(trial, runs: passed)
+        notes = unnamed((tolerated?.changes ?? []) + [tolerated?.padding].compactMap { $0 })
         changes += unnamed(results.filter(\.hasFailedRun).flatMap(\.wireChanges))
     }
 
