@@ -88,7 +88,7 @@ class CommonTreeTests(WithPython3):
         self.assertEqual(carry(giver, receiver, *words), [f"{DATA}/undo"])
         reply = json.loads(receiver.run("do=unpack", *words, data=giver.run("do=pack", *words)))
         self.assertEqual((reply["disputed"], reply["written"]), ([f"{DATA}/undo"], []))
-        self.assertEqual(carry(giver, receiver, *words, f"foreign={DATA}"), [])
+        self.assertEqual(carry(giver, receiver, *words, f"abandoned={DATA}"), [])
         self.assertEqual(sorted(path.name for path in receiver.path(DATA).iterdir()), ["till.db", "undo"])
 
     def test_a_record_updates_only_the_programs_and_the_open_files(self) -> None:

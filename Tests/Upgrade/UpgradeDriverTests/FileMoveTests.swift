@@ -103,6 +103,8 @@ import Testing
         shop.cluster.plan.accepted = Waivers([waiver])
         #expect(try shop.handOver().reason == .pointOfNoReturn)
         #expect(UpgradeProgress(shop.cluster.journal).waivers.contains { $0.waiver == waiver && $0.finding != nil })
+        shop.cluster.plan.accepted = []
+        #expect(try shop.cluster.driver().rollBack(nil).seen.first?.waiver == waiver)
         shop.expectService(onNew: true)
     }
 

@@ -93,11 +93,38 @@ import UpgradeDriver
             """
             put /etc/init.d/till '#!/bin/sh' 'LOGS=/var/log/till'; put /var/log/till/error_log-20200101 old
             printf '\(isText ? "line" : #"\0"#)' > /var/log/till/till.log
-            sed -i 's|3<> [^ ]*|4>> /var/log/till/till.log|' /boot.sh
+            sed -i 's|3<> [^ ]*|4>> /var/log/till/till.log|' /boot.sh; rm -r /var/lib/till
             """
         )
         try #require(try shop.record(["oak"]) == [:])
         #expect(try shop.recorder.localFiles(of: Self.service)?.hasData == !isText)
+    }
+
+    @Test func aDirectoryWithTheNameOfTheScriptIsTheServices() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must("put /var/tmp/till/computed 1")
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.recorder.omissions(of: "oak")?.contains("/var/tmp/till") == false)
+    }
+
+    @Test func nobodyOwnsADirectoryInWhichAnotherServiceWrites() {
+        var tree = CommonTree("/opt/till", of: "a", others: ["b"])
+        let claim = Waivers([.owning(tree.path, by: "a")])
+        tree.writers = ["a"]
+        #expect(tree.owner(accordingTo: claim) == "a")
+        tree.writers = ["a", "b"]
+        #expect(tree.owner(accordingTo: claim) == nil)
+        #expect(!tree.remedy(after: claim).contains("-owns-"))
+    }
+
+    @Test func theLastOldNodeRemembersALocaleThatOnlyTheStorageNames() throws {
+        let shop = try RecordedShop()
+        try shop.oak.must("put /srv/shared/db.conf lc=de_DE.UTF-8; echo DB=/srv/shared/db.conf >> /etc/sysconfig/till")
+        try #require(try shop.record(["oak"]) == [:])
+        try shop.oak.must("rm /srv/shared/db.conf; : > /boot.sh")
+        try #require(try shop.recorder.take(of: ["oak"], owners: [:]) == [:])
+        let survey = try shop.recorder.store.records(of: ["oak"])["oak"]?.survey
+        #expect(survey?.services[Self.service]?.locales == ["de_DE.UTF-8"])
     }
 
     @Test func dataInTmpIsNamed() throws {
@@ -183,7 +210,8 @@ import UpgradeDriver
 
     @Test func aServiceWithOnlySettingsHasNoData() throws {
         let shop = try RecordedShop()
-        try shop.oak.must(": > /boot.sh; put /etc/init.d/till '#!/bin/sh' '. /etc/till.conf'; put /etc/till.conf A=1")
+        try shop.oak.must(": > /boot.sh; rm -r /var/lib/till")
+        try shop.oak.must("put /etc/init.d/till '#!/bin/sh' '. /etc/till.conf'; put /etc/till.conf A=1")
         try #require(try shop.record(["oak"]) == [:])
         #expect(try shop.recorder.localFiles(of: Self.service)?.hasData == false)
         try shop.oak.must("put /etc/till.conf A=2")

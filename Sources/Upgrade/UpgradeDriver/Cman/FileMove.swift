@@ -52,9 +52,8 @@ struct FileMove {
     private func copyAhead(_ subjects: [Subject], observed: () -> ClusterSnapshot) throws {
         try noteOwners(of: subjects, observed: observed)
         for (service, files) in subjects {
-            try driver.recordWaivers(of: files.commonTrees.flatMap(\.waivableFindings))
-            // The record shows only what the service had open on its old node.
-            guard isHandover || isRelocation, let finding = files.temporaryData(of: service.name) else { continue }
+            try driver.recordWaivers(of: files.commonTrees.map { $0.finding(waivedBy: method.options.accepted) })
+            guard let finding = files.temporaryData(of: service.name) else { continue }
             if holder(of: (service, files)).map({ isPresent($0.host) }) == true { try requireWaiver(of: finding) }
         }
         for subject in subjects where subject.files.hasData {
@@ -231,7 +230,8 @@ struct FileMove {
             let waiver = method.options.accepted.covers(general) ? general : Waiver(.recorded, of: "copy-of-\(name)")
             let finding = DriverFinding(.stepFailed, node: node, text.visible)
             if let tree = (error as? DisputedFiles)?.tree, !method.options.accepted.covers(waiver) {
-                let choice = finding.offering(.leaving(tree.path, by: name), ": \(tree.remedy)")
+                let remedy = tree.remedy(after: method.options.accepted)
+                let choice = finding.offering(.leaving(tree.path, by: name), ": \(remedy)")
                 throw driver.failure(at: nil, step.node, [choice])
             }
             try requireWaiver(of: finding.offering(waiver, ": fix that, or copy them yourself and pass"))
@@ -358,6 +358,9 @@ struct FileMove {
         if !update.written.isEmpty {
             let former = update.keeping.isEmpty ? "" : "; the former files are in \(Phrase.list(update.keeping))"
             report("updated \(Phrase.shortList(update.written)) from \(source)\(former)", on: node)
+        }
+        if let left = update.leftBehind, !left.isEmpty {
+            report("has not got \(Phrase.shortList(left)) from \(source), as you have accepted", on: node)
         }
         guard !update.kept.isEmpty else { return }
         let reason = "because a package, another service or a process here has them too"

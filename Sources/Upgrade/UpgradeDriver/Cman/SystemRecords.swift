@@ -59,8 +59,9 @@ package struct FileUpdate: Decodable {
     package var kept: [String] = []
     /// The directories that have the former versions.
     package var keeping: [String] = []
-    /// See `DisputedFiles`. Only a copy has them.
+    /// Only a copy has these: the `DisputedFiles`, and those that would be such but for a waiver.
     package var disputed: [String]?
+    package var leftBehind: [String]?
 
     package init() {}
 

@@ -8,15 +8,17 @@ package struct CommonTree: Sendable {
     package var others: [String]
     /// Whether the records show that it differs between the nodes, or that a service writes to it.
     package var hasData = false
+    /// The services that have a file open for writing there which no other has.
+    package var writers: Set<String> = []
 
     package init(_ path: String, of service: String, others: [String]) {
         (self.path, self.service, self.others) = (path, service, others)
     }
 
-    /// The service that the administrator has named as the owner of all its data. Two such statements cancel out.
+    /// The service that the administrator has named as the owner of all its data, unless something contradicts that.
     package func owner(accordingTo accepted: Waivers) -> String? {
-        let owners = ([service] + others).filter { accepted.all.contains(.owning(path, by: $0)) }
-        return owners.count == 1 ? owners[0] : nil
+        let claimants = claimants(in: accepted)
+        return claimants.count == 1 && writers.isSubset(of: claimants) ? claimants[0] : nil
     }
 
     /// Whether the files whose owner is unknown stay where they are.
@@ -26,16 +28,29 @@ package struct CommonTree: Sendable {
 
     package var fact: String { "\(service) shares \(path) with \(Phrase.list(others))".visible }
 
-    package var remedy: String {
-        "give each service its own directory. If only \(service) writes there, pass "
-            + "\(Waiver.owning(path, by: service).option). To leave behind the files that it does not keep open, "
-            + "as a failover would, pass"
+    /// It ends where the waiver `leaving` belongs.
+    package func remedy(after accepted: Waivers) -> String {
+        let (rivals, claimants) = (writers.subtracting([service]).sorted(), claimants(in: accepted))
+        let owning =
+            if !rivals.isEmpty {
+                "\(service) cannot own it, because files there are open for \(Phrase.list(rivals))."
+            } else if claimants.count > 1 {
+                "Only one of \(Phrase.list(claimants)) can own it, so remove the other waivers."
+            } else {
+                "If only \(service) writes there, pass \(Waiver.owning(path, by: service).option)."
+            }
+        return "give each service its own directory. \(owning.visible) To leave behind the files that \(service) "
+            + "does not keep open, as a failover would, pass"
+    }
+
+    private func claimants(in accepted: Waivers) -> [String] {
+        ([service] + others).filter { accepted.all.contains(.owning(path, by: $0)) }
     }
 
     /// For the journal, which has each waiver that has taken effect.
-    var waivableFindings: [DriverFinding] {
-        let waivers = [Waiver.leaving(path, by: service)] + ([service] + others).map { Waiver.owning(path, by: $0) }
-        return waivers.map { DriverFinding(.stepFailed, fact).offering($0, ", hence") }
+    func finding(waivedBy accepted: Waivers) -> DriverFinding {
+        let waiver = owner(accordingTo: accepted).map { Waiver.owning(path, by: $0) } ?? .leaving(path, by: service)
+        return DriverFinding(.stepFailed, fact).offering(waiver, ", hence")
     }
 }
 

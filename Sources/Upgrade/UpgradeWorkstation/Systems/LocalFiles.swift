@@ -10,8 +10,9 @@ struct LocalFiles {
     let common: [CommonTree]
     /// The files that only this service has open for writing.
     let written: [String]
-    /// What does not move with it in the common trees.
+    /// In the common trees, the other services' open files, and the trees whose disputed files stay behind.
     private let foreign: [String]
+    private let abandoned: [String]
     private let expected: [String]
     private let mounts: [String]
 
@@ -29,23 +30,17 @@ struct LocalFiles {
         let expected = Set(own.flatMap { $0.expected ?? [] }).subtracting(trees.map(\.path))
         let neighbours = services.filter { $0.name != service.name && $0.name != RecordedService.fencing }
         let paths = expected.union(trees.map(\.path))
-        let shared = Self.commonTrees(
-            of: service.name,
-            in: paths,
-            with: neighbours.map {
-                ($0.name, Set(surveys(of: $0).flatMap { $0.trees.map(\.path) + ($0.expected ?? []) }))
-            }
-        )
         let ours = Set(own.flatMap { $0.written ?? [] })
         let theirs = Set(neighbours.flatMap(surveys).flatMap { $0.written ?? [] })
+        let users = Dictionary(([service] + neighbours).map { ($0.name, surveys(of: $0)) }) { first, _ in first }
+        let shared = Self.commonTrees(of: service.name, among: users)
         self.service = service
         self.trees = trees
         self.expected = expected.sorted()
         common = shared.filter { $0.owner(accordingTo: accepted) != service.name }
         written = ours.subtracting(theirs).sorted()
-        foreign =
-            Self.those(theirs.subtracting(ours), within: Set(common.map(\.path))).sorted()
-            + common.filter { $0.staysBehind(accordingTo: accepted) }.map(\.path)
+        foreign = Self.those(theirs.subtracting(ours), within: Set(common.map(\.path))).sorted()
+        abandoned = common.filter { $0.staysBehind(accordingTo: accepted) }.map(\.path)
         mounts = Set(services.flatMap(\.mounts)).sorted()
 
         // A setting that has changed between two records may be one that the service writes itself.
@@ -54,14 +49,7 @@ struct LocalFiles {
         var summary = LocalFileSummary(
             hasData: hasData || hasChanged || !expected.isEmpty || trees.contains(where: \.isState)
         )
-        let everyTree = Dictionary(grouping: (own + neighbours.flatMap(surveys)).flatMap(\.trees), by: \.path)
-        summary.commonTrees = shared.map { tree in
-            var tree = tree
-            let copies = everyTree[tree.path] ?? []
-            let differs = Set(copies.map(\.version)).count > 1 && !tree.path.hasPrefix("/etc/")
-            tree.hasData = differs || copies.contains(where: \.isState)
-            return tree
-        }
+        summary.commonTrees = shared
         let runs = records.compactMap { node, record in record.ranAt[service.name].map { (node, record, $0) } }
         if let (node, record, time) = runs.max(by: { $0.2 < $1.2 }) {
             summary.lastOwner = FileHolder(FileHost(node, isNew: false), seenAt: time, recordStart: record.survey.start)
@@ -82,7 +70,8 @@ struct LocalFiles {
         let queues = (paths + expected).filter { service.isQueue($0) && !common.contains($0) }
         let lists: KeyValuePairs<String, [String]> = [
             "name": [service.name], "system": [host.isNew ? "new" : "old"], "tree": paths, "expected": expected,
-            "queue": queues, "common": common, "foreign": foreign, "written": written, "skip": mounts,
+            "queue": queues, "common": common, "foreign": foreign, "abandoned": abandoned, "written": written,
+            "skip": mounts,
         ]
         return lists.flatMap { key, values in values.map { "\(key)=\($0)" } }
     }
@@ -94,20 +83,26 @@ struct LocalFiles {
         return disputes.first { !$0.paths.isEmpty }
     }
 
-    /// The highest paths that the service has in common with any of its `neighbours`.
-    private static func commonTrees(of service: String, in paths: Set<String>, with neighbours: [(String, Set<String>)])
-        -> [CommonTree]
-    {
-        let overlaps = neighbours.map { name, theirs in
-            (name: name, paths: Set(those(paths, within: theirs) + those(theirs, within: paths)))
+    /// The highest paths that `service` has in common with another of the `users`, whose surveys are by name.
+    private static func commonTrees(of service: String, among users: [String: [SystemSurvey.Service]]) -> [CommonTree] {
+        let paths = users.mapValues { Set($0.flatMap { $0.trees.map(\.path) + ($0.expected ?? []) }) }
+        let written = users.mapValues { Set($0.flatMap { $0.written ?? [] }) }
+        let own = paths[service] ?? []
+        let overlaps = paths.filter { $0.key != service }.mapValues {
+            Set(those(own, within: $0) + those($0, within: own))
         }
-        let all = Set(overlaps.flatMap(\.paths))
+        let all = Set(overlaps.values.joined())
+        let copies = Dictionary(grouping: users.values.joined().flatMap(\.trees), by: \.path)
         return all.filter { all.isDisjoint(with: NodeNeeds.parents(of: $0)) }.sorted().map { path in
-            CommonTree(
-                path,
-                of: service,
-                others: overlaps.filter { !those($0.paths, within: [path]).isEmpty }.map(\.name)
+            let others = overlaps.filter { !those($0.value, within: [path]).isEmpty }.keys.sorted()
+            var tree = CommonTree(path, of: service, others: others)
+            let differs = Set(copies[path, default: []].map(\.version)).count > 1 && !path.hasPrefix("/etc/")
+            tree.hasData = differs || copies[path, default: []].contains(where: \.isState)
+            let opened = written.flatMap { name, files in those(files, within: [path]).map { (file: $0, by: name) } }
+            tree.writers = Set(
+                Dictionary(grouping: opened, by: \.file).values.filter { $0.count == 1 }.map { $0[0].by }
             )
+            return tree
         }
     }
 

@@ -56,10 +56,10 @@ extension CmanPlanner {
             $0.hasData && $0.owner(accordingTo: accepted) == nil && !$0.staysBehind(accordingTo: accepted)
         }
         let shared = open.map { tree -> Finding in
-            let remedy = "\(tree.remedy) \(Waiver.leaving(tree.path, by: service).option)"
+            let remedy = "\(tree.remedy(after: accepted)) \(Waiver.leaving(tree.path, by: service).option)"
             return .warn("\(tree.fact), so a move stops if files there differ", remedy: remedy, about: "systems")
         }
         guard let temporary = files.temporaryData(of: service), !accepted.covers(temporary) else { return shared }
-        return shared + [.warn(temporary.text, remedy: "until then, it is not moved", about: "systems")]
+        return shared + [.fail(temporary.text, remedy: "then repeat `plan`", about: "systems")]
     }
 }

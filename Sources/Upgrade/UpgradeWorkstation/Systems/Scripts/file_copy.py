@@ -8,7 +8,8 @@
     do=rest      on a node that the service may get later: sets its queues aside, and discards the drafts
     do=leave     the same on a new system that the service has left for the old side
 
-`send` begins with a list of the files that differ and may be another service's. If there are any, nothing is copied.
+`send` begins with a list of the files that differ and may be another service's. Unless they may stay behind, nothing
+is copied then.
 
 A list has a line for each `Entry`, and ends with an empty line. So do the blocks of a file, each of which follows a
 line with its number.
@@ -61,7 +62,7 @@ class Dispatch:
         for path in disputed:
             self.target.write(as_line(Entry(path)))
         self.target.write(encode("\n"))
-        for path in not disputed and chosen or []:
+        for path in not rules.unresolved(disputed) and chosen or []:
             entry = self.for_receiver(self.index[path])
             is_same = entry.has_content_of(self.theirs(path))
             # A file that the service has open gets its draft now, even if it changes only later.
@@ -154,7 +155,8 @@ def perform(request):
             delivery.discard_drafts()
         say("\nringbridge-stream")
         reply = {"written": delivery.written, "kept": delivery.left, "keeping": list(delivery.keeping)}
-        reply["disputed"] = delivery.disputed
+        reply["disputed"] = index.rules.unresolved(delivery.disputed)
+        reply["leftBehind"] = index.is_last and delivery.disputed or []
         say(as_json(dict([(key, paths[:NAME_LIMIT]) for key, paths in reply.items()])))
     target.flush()
 

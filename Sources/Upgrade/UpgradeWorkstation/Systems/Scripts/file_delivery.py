@@ -109,7 +109,7 @@ class Delivery:
         # type: (BinaryIO) -> None
         index = self.index
         self.disputed = ordered(list(entries_in(source)))
-        if self.disputed:
+        if index.rules.unresolved(self.disputed):
             source.read()
             return
         # A draft is unknown from its first change until it is on the disk.
@@ -146,7 +146,9 @@ class Delivery:
                 self.patch(entry, None, source)
             entry = next_entry(source)
         chosen, self.disputed = index.rules.choose(given, index.entries)
-        entries = [given.get(path) or Entry(path) for path in not self.disputed and chosen or []]
+        if index.rules.unresolved(self.disputed):
+            chosen = []
+        entries = [given.get(path) or Entry(path) for path in chosen]
         for each in entries:
             self.check(each.path)
             each.stamp, each.is_adapted = "", False

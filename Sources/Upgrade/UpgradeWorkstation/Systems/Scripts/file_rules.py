@@ -64,6 +64,8 @@ class Rules:
         # The trees that other services use too, and what is known to be theirs in those.
         self.common = paths("common")
         self.foreign = paths("foreign")
+        # The common trees whose disputed files may stay behind.
+        self.abandoned = paths("abandoned")
         self.written = {}  # type: dict[str, None]
         self.data_directories = {}  # type: dict[str, None]
         self.above_written = {}  # type: dict[str, None]
@@ -129,6 +131,10 @@ class Rules:
             if entry.kind != ABSENT:
                 chosen += [above for above in ancestors(path) if above in given and above not in present]
         return ordered(chosen), disputed
+
+    def unresolved(self, disputed):
+        # type: (list[str]) -> list[str]
+        return [path for path in disputed if not is_below(path, self.abandoned)]
 
     def travels(self, given, present):
         # type: (Entry, Entry) -> bool

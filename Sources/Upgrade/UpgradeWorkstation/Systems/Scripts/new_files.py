@@ -223,7 +223,8 @@ class Restoration:
             if current != wanted:
                 may_go = current == ours if ours else replaces and current != DIRECTORY
                 # The file of another service, which may run here, is not this one's to replace.
-                if self.options.command == "update" and not is_within(path, self.options.common):
+                is_own = path in self.options.written or not is_within(path, self.options.common)
+                if self.options.command == "update" and is_own:
                     may_go = may_go or (replaces and current != DIRECTORY)
                 if current and (path in self.busy or not may_go):
                     self.kept.append(path)

@@ -225,6 +225,10 @@ class Needs:
             self.own_programs[path] = True
             if self.named_by.get(path) == "":
                 self.use_package(self.packages.owner(path), True)
+                # The program may compute these paths, and open their files only briefly.
+                for namesake in [parent + "/" + os.path.basename(path) for parent in DATA_DIRECTORIES]:
+                    if os.path.isdir(namesake) and not self.packages.owner(namesake):
+                        self.name(namesake)
         elif path.startswith("/etc/") and self.packages.is_stock(path):
             self.use_package(self.packages.owner(path))
         if (is_own or is_program) and not DISTRIBUTION.match(path):

@@ -135,6 +135,10 @@ class Survey:
             service["owner"] = owners or service.get("owner", [])
         needs.observe(service.get("process", []) + ["state " + path for path in service.get("state", [])])
         needs.follow()
+        if "running" in service and service["process"]:
+            # The settings on its storage may name these, and are out of reach once it has left.
+            locales = ["locale " + name for name in ordered(needs.locales)]
+            service["process"] += [fact for fact in locales if fact not in service["process"]]
         for fact in service.get("owner", []):
             needs.accounts.add_fact(fact)
         return needs
