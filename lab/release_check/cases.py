@@ -192,6 +192,8 @@ def _old_python() -> Iterator[Case]:
 def _commands() -> Iterator[Case]:
     compat = '"$RINGBRIDGE" compat form kill --old / --new ours --output "$OUTPUT/matrix"'
     yield Case("decoder/compat", compat, Part.DECODER, 1, 15)
+    faults = 'python3 -m lab.compat_faults "$RINGBRIDGE" --output "$OUTPUT/runs"'
+    yield Case("decoder/compat-faults", faults, Part.DECODER, 1, 15)
     jobs = 'python3 -m lab.ci_jobs "$RINGBRIDGE_COROSYNC" --package "$PACKAGE" --output "$OUTPUT/jobs"'
     yield Case("decoder/ci-jobs", jobs, Part.DECODER, 2, 30, (Need.RINGBRIDGE_COROSYNC,))
     fixtures = '"$RINGBRIDGE" fixtures verify'
