@@ -47,7 +47,7 @@ if variable("RINGBRIDGE_INTERNALS") != nil {
             targets: [
                 "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs", "Sides",
                 "RingGateway", "UpgradeAgent", "CompatWire", "Applications", "BridgePreflight", "CmanConversion",
-                "BridgeStandby", "CmanTools", "Crossing", "Compat",
+                "BridgeStandby", "CmanTools", "Crossing", "Compat", "RequirementChecks",
             ]
         )
     )
@@ -401,7 +401,7 @@ Part.conformance.module(
 )
 Part.conformance.module(
     "RequirementChecks",
-    ["Captures", "CmanWire", "Dissection", "TotemWire", "WireFormat"],
+    ["Captures", "CmanWire", "Dissection", "Reporting", "TotemSecurity", "TotemWire", "WireFormat"],
     heat: .hot
 )
 Part.conformance.module(
@@ -636,8 +636,9 @@ Part.command.executable(
         "Captures", "ClusterLogs", "ClusterServices", "CmanConversion", "CmanWire", "Compat", "Configuration",
         "Crossing", "DemoProgram", "Dissection", "EngineKit", "Fixtures", "GatewayProgram", "LinuxRuntime",
         "MonitorProgram", "NodeProgram", "OutageAnalysis", "PacemakerPreflight", "Preflight", "PreflightKit",
-        "RecorderProgram", "Rehearsal", "RelayProgram", "RelayStatusAPI", "Reporting", "StatusAPI", "StatusQueries",
-        "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeWorkstation", "WireFormat",
+        "RecorderProgram", "Rehearsal", "RelayProgram", "RelayStatusAPI", "Reporting", "RequirementChecks",
+        "StatusAPI", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver",
+        "UpgradeWorkstation", "WireFormat",
         "WiresharkPlugin", "DemoCluster", argumentParser,
     ]
 )
@@ -650,6 +651,7 @@ Part.command.testSupport(
         "BridgeStandby", "CmanConversion", "CmanTools", "Crossing", "DaemonQueries", "Dissection", "Sides",
         "EngineKit", "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation",
         "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
+        "RequirementChecks",
     ],
     path: "Fuzzing/Sources/Fuzz"
 )

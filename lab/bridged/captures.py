@@ -1,4 +1,4 @@
-"""Judges `decode -z crossing` and `analyze` on the captures of short runs. See docs/internals/bridged-cluster.md."""
+"""Judges the crossing check, the requirements and `analyze` on short runs. See docs/internals/bridged-cluster.md."""
 
 import argparse
 import json
@@ -25,7 +25,19 @@ def _mistakes(directory: Path, evidence: Evidence) -> list[str]:
     report_figures(captures=1, unchecked=is_unchecked)
     if crossing.code and not is_unchecked:
         found.append(f"the crossing check exits with {crossing.code}")
-    return found
+    return found + _violations(program, capture)
+
+
+def _violations(program: str, capture: list[str]) -> list[str]:
+    """The protocol requirements that any sender has broken, the bridge's proxies among them."""
+    result = run([program, "decode", "-z", "requirements,json", *capture])
+    lines = [json.loads(line) for line in result.text.splitlines()]
+    found = [
+        f"{line.get('node', line.get('address'))} breaks {line['requirement']} in frame {line['frame']}: {line['text']}"
+        for line in lines
+        if line["type"] == "violation"
+    ]
+    return found or ([f"the check of the requirements exits with {result.code}"] if result.code else [])
 
 
 def main() -> int:

@@ -4,6 +4,7 @@ import Crossing
 import Dissection
 import PreflightKit
 import Reporting
+import RequirementChecks
 import TotemSecurity
 
 /// `ringbridge decode`: packets to text, fields or JSON.
@@ -22,6 +23,7 @@ struct DecodeCommand: ParsableCommand {
               ringbridge decode -i eth0 --key /etc/corosync/authkey
               ringbridge decode cluster.pcap -Y cpg.procjoin
               ringbridge decode cluster.pcap -q -z ring -z members
+              ringbridge decode cluster.pcap -q -z requirements
               ringbridge decode bridge.pcap -z crossing --config /etc/ringbridge/alpha.yaml
               ringbridge decode bridge.pcap --key authkey --decrypt -w plain.pcapng
             """
@@ -98,6 +100,7 @@ struct DecodeCommand: ParsableCommand {
             // The reader has closed the pipe, as `head` does. A check that was cut short has not passed.
             try run.file?.flush()
             if let crossing { throw ExitCode(crossing.verdict == .bad ? 1 : 2) }
+            if output.requirementsForm != nil { throw ExitCode(run.requirementsVerdict == .bad ? 1 : 2) }
             return
         } catch {
             // Print the packets that were decoded before reporting the error.
@@ -109,11 +112,8 @@ struct DecodeCommand: ParsableCommand {
         }
         try run.file?.flush()
         try run.file?.finish()
-        switch crossing?.verdict {
-        case .bad: throw ExitCode(1)
-        case .notChecked: throw ExitCode(2)
-        case .good, nil: break
-        }
+        if crossing?.verdict == .bad || run.requirementsVerdict == .bad { throw ExitCode(1) }
+        if crossing?.verdict == .notChecked || run.requirementsVerdict == .notChecked { throw ExitCode(2) }
     }
 
     private func listInterfaces() throws {
@@ -153,6 +153,9 @@ private struct DecodeRun {
     private var renderer: (any PacketRenderer)?
     private var statistics: [any PacketStatistics]
     private let crossing: CrossingOutput?
+    private let requirements: (judge: RequirementJudge, form: StatisticsChoice.RequirementsForm)?
+    /// Nil until the end, and without `-z requirements`.
+    private(set) var requirementsVerdict: RequirementFinding.Verdict?
     /// The file of -w, for the packets that match the filter.
     let file: PacketFile?
     private var output = StandardOutput()
@@ -176,10 +179,12 @@ private struct DecodeRun {
             $0.makeStatistics(inputs: source.inputs, clockOffsets: clockOffsets)
         }
         self.crossing = crossing
+        requirements = output.requirementsForm.map { (RequirementJudge(), $0) }
         file = output.file.map { PacketFile(path: $0, source: source, decrypts: output.decrypt) }
         dissector = PacketDissector(source: source, keys: keys)
         dissector.interest = statistics.reduce(renderer?.interest ?? []) { $0.union($1.interest) }
         if crossing != nil { dissector.interest.formUnion(CrossingCheck.interest) }
+        if requirements != nil { dissector.interest.formUnion(RequirementJudge.interest) }
         if output.decrypt { dissector.interest.formUnion(DecryptedFrames.interest) }
         dissector.keepsFrames = renderer?.needsFrames == true
         let references = (renderer?.references ?? []) + (filter?.references ?? [])
@@ -195,6 +200,8 @@ private struct DecodeRun {
         let dissection = dissection
         dissector.dissect(packet, into: dissection)
         decodability.count(dissection)
+        // A packet that the filter hides has been sent all the same.
+        requirements?.judge.record(dissection)
         if filter?.admits(dissection) == false {
             if dissection.message.isEqual(to: "encrypted"), dissection.envelope == nil { hiddenEncrypted += 1 }
             return
@@ -218,6 +225,12 @@ private struct DecodeRun {
         for (index, table) in statistics.enumerated() {
             if index > 0 || renderer != nil || crossing != nil { output.text.append("\n") }
             table.append(to: &output.text)
+        }
+        if let (judge, form) = requirements {
+            let report = judge.finish()
+            requirementsVerdict = report.verdict
+            if !statistics.isEmpty || renderer != nil || crossing != nil { output.text.append("\n") }
+            output.text.append(form == .json ? try report.jsonLines() : report.text)
         }
         try output.flush()
         if hiddenEncrypted > 0 {

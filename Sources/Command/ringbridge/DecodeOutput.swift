@@ -88,7 +88,8 @@ struct DecodeOutput: ParsableArguments {
             """
             Packet statistics (types, nodes, conversations, carried) or cluster statistics (ring, links, members); \
             repeatable. ring,1 and links,1 print one line per second. crossing checks a bridge's translation instead \
-            of printing packets; crossing,all lists every message, and crossing,json prints JSON lines.
+            of printing packets; crossing,all lists every message, and crossing,json prints JSON lines. \
+            requirements holds each sender against the protocol's MUSTs; requirements,json prints JSON lines.
             """,
             valueName: "statistics"
         )
@@ -98,7 +99,13 @@ struct DecodeOutput: ParsableArguments {
     /// Nil without `-z crossing`.
     var crossingOptions: Set<CrossingOutput.Option>? { statistics.compactMap(\.crossingOptions).last }
 
+    /// Nil without `-z requirements`.
+    var requirementsForm: StatisticsChoice.RequirementsForm? { statistics.compactMap(\.requirementsForm).last }
+
     func validate() throws {
+        if requirementsForm == .json, statistics.count > 1 {
+            throw ValidationError("-z requirements,json cannot be combined with another -z")
+        }
         guard file != nil || !decrypt else {
             throw ValidationError("--decrypt needs -w FILE; to print decrypted packets, --key is enough")
         }
@@ -133,7 +140,7 @@ struct DecodeOutput: ParsableArguments {
     func makeRenderer(_ catalogue: @autoclosure () -> FieldCatalogue, captureFile: String) throws -> (
         any PacketRenderer
     )? {
-        if isQuiet || file != nil || crossingOptions != nil { return nil }
+        if isQuiet || file != nil || crossingOptions != nil || requirementsForm == .json { return nil }
         switch format {
         case .text:
             let opened = openedProtocols.map { Set($0.split(separator: ",").map(String.init)) }

@@ -3,17 +3,25 @@ import Crossing
 import Dissection
 import OutageAnalysis
 
-/// The argument of `-z`: the name of a table, `NAME,SECONDS` for one line per interval, or `crossing` with its options.
+/// The argument of `-z`: the name of a table, `NAME,SECONDS` for one line per interval, or a check with its options.
 struct StatisticsChoice: ExpressibleByArgument {
     private let argument: String
 
     init(argument: String) { self.argument = argument }
 
     static var allValueStrings: [String] {
-        StatisticsKind.allCases.map(\.rawValue) + ClusterStatistics.Kind.allCases.map(\.rawValue) + [crossing]
+        StatisticsKind.allCases.map(\.rawValue) + ClusterStatistics.Kind.allCases.map(\.rawValue) + [
+            crossing, requirements,
+        ]
     }
 
     private static let crossing = "crossing"
+    private static let requirements = "requirements"
+
+    enum RequirementsForm { case text, json }
+
+    /// Nil unless it asks for the checks of the requirements.
+    var requirementsForm: RequirementsForm? { name == Self.requirements ? (words.isEmpty ? .text : .json) : nil }
 
     /// Nil unless it asks for the crossing check.
     var crossingOptions: Set<CrossingOutput.Option>? {
@@ -21,7 +29,9 @@ struct StatisticsChoice: ExpressibleByArgument {
     }
 
     /// Whether it follows the cluster through several captures, whose clocks must then be aligned.
-    var needsAlignedClocks: Bool { name == Self.crossing || ClusterStatistics.Kind(rawValue: name) != nil }
+    var needsAlignedClocks: Bool {
+        name == Self.crossing || name == Self.requirements || ClusterStatistics.Kind(rawValue: name) != nil
+    }
 
     private var words: [String] { argument.split(separator: ",").dropFirst().map(String.init) }
 
@@ -37,6 +47,10 @@ struct StatisticsChoice: ExpressibleByArgument {
     }
 
     func validate() throws {
+        if name == Self.requirements {
+            guard let word = words.first(where: { $0 != "json" }) else { return }
+            throw ValidationError("-z \(argument): `\(word)` is no option; use requirements or requirements,json")
+        }
         if name == Self.crossing {
             guard let word = words.first(where: { CrossingOutput.Option(rawValue: $0) == nil }) else { return }
             throw ValidationError("-z \(argument): `\(word)` is no option; use crossing,all or crossing,json")
@@ -61,9 +75,9 @@ struct StatisticsChoice: ExpressibleByArgument {
         throw ValidationError("-z \(argument): there are no such statistics; \(advice)")
     }
 
-    /// Nil for the crossing check, which is no table.
+    /// Nil for the checks, which are no tables.
     func makeStatistics(inputs: [String], clockOffsets: [Int64?]) -> (any PacketStatistics)? {
-        if name == Self.crossing { return nil }
+        if name == Self.crossing || name == Self.requirements { return nil }
         if let kind = ClusterStatistics.Kind(rawValue: name) {
             return ClusterStatistics(kind, interval: interval, inputs: inputs, clockOffsets: clockOffsets)
         }

@@ -9,7 +9,7 @@ final class Ledger<Requirement: CheckedRequirement> {
     private static var mostSenders: Int { 512 }
 
     /// By requirement: how often it was put to the test, and how many senders have broken it.
-    private var checks = [Int](repeating: 0, count: Requirement.allCases.count)
+    @exclusivity(unchecked) private var checks = [Int](repeating: 0, count: Requirement.allCases.count)
     private var senders = [Int](repeating: 0, count: Requirement.allCases.count)
     /// By requirement: the violations of senders beyond `mostSenders`.
     private var unlisted = [Int](repeating: 0, count: Requirement.allCases.count)

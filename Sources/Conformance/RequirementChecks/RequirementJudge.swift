@@ -4,7 +4,7 @@ import Dissection
 /// memory. A packet that the capture may have missed is no evidence.
 public final class RequirementJudge {
     /// What the dissector must be interested in.
-    public static let interest: Interest = [.message, .origin, .carried, .facts, .payloads]
+    public static let interest: Interest = [.message, .origin, .carried, .facts, .payloads, .layers]
 
     private var cman = CmanChecks()
     private var totem = TotemChecks()

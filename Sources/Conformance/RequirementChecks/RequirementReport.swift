@@ -10,11 +10,20 @@ public struct RequirementFinding: Sendable, Hashable {
     /// How often the capture put it to the test.
     public let checks: Int
     /// One for each sender that broke it.
-    public let violations: [Violation]
+    public private(set) var violations: [Violation]
     /// The violations of further senders, if there are too many senders to list.
     public let unlistedViolations: Int
 
     public var verdict: Verdict { !violations.isEmpty ? .bad : checks > 0 ? .good : .notChecked }
+
+    /// For senders whose node ids the capture shows only later.
+    func renaming(_ senders: [Sender: Sender]) -> RequirementFinding {
+        var renamed = self
+        for index in violations.indices {
+            renamed.violations[index].sender = senders[violations[index].sender] ?? violations[index].sender
+        }
+        return renamed
+    }
 }
 
 /// What a capture shows about all requirements that have a check.

@@ -17,7 +17,7 @@ public enum Sender: Sendable, Hashable, Comparable, CustomStringConvertible {
 /// The first time that a sender broke a requirement, and how often it did.
 public struct Violation: Sendable, Hashable, CustomStringConvertible {
     public let requirement: RequirementID
-    public let sender: Sender
+    public internal(set) var sender: Sender
     /// The frame that completes the proof.
     public let frame: Int
     /// What the sender did, as a sentence without a capital or a full stop. It has no text from a packet.

@@ -171,6 +171,8 @@ public final class Dissection {
     public internal(set) var facts = PacketFacts()
     /// Empty unless `PacketDissector.interest` requests it.
     package internal(set) var payloads = PacketPayloads()
+    /// Empty unless `PacketDissector.interest` requests it.
+    package internal(set) var layers = PacketLayers()
     /// Errors in the packet's bytes.
     public internal(set) var problems = TextList()
     /// Remarks on anything unusual.
@@ -285,6 +287,7 @@ public final class Dissection {
             facts.removeAll()
             payloads.removeAll()
         }
+        if interest.contains(.layers) { layers.removeAll() }
         detail.removeAll()
         problems.removeAll()
         notes.removeAll()

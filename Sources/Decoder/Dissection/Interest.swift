@@ -1,8 +1,8 @@
 /// The parts of a packet to dissect. Parts that are not requested cost nothing.
 public struct Interest: OptionSet, Sendable {
-    public let rawValue: UInt8
+    public let rawValue: UInt16
 
-    public init(rawValue: UInt8) {
+    public init(rawValue: UInt16) {
         self.rawValue = rawValue
     }
 
@@ -22,6 +22,8 @@ public struct Interest: OptionSet, Sendable {
     package static let payloads = Interest(rawValue: 64)
     /// The datagram inside a security envelope (`Dissection.payloads`).
     static let plaintext = Interest(rawValue: 128)
+    /// The bytes of each layer (`Dissection.layers`).
+    package static let layers = Interest(rawValue: 256)
     /// All that can be shown.
     public static let everything: Interest = [.message, .origin, .carried, .text, .fields]
 }

@@ -114,6 +114,9 @@ public struct PacketDissector {
         result.message = "unknown"
         if result.wantsCarriedMessages { noteRecording(of: payload, into: result) }
         let outcome = totem.dissect(payload, into: result)
+        if result.interest.contains(.layers), result.envelope != nil || result.dialect == nil {
+            result.layers.add(.datagram, payload)
+        }
         if case .recognised = outcome { return }
         dissect(noTotem: payload, outcome, into: result)
     }

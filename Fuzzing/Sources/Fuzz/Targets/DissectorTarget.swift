@@ -2,10 +2,11 @@ import Captures
 import CompatWire
 import Crossing
 import Dissection
+import RequirementChecks
 import WireFormat
 
-/// Frames of one capture, through the whole decoder, its renderers, the layout checks of `compat` and the crossing
-/// check.
+/// Frames of one capture, through the whole decoder, its renderers, the layout checks of `compat`, the crossing
+/// check and the checks of the requirements.
 struct DissectorTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
         var choices = ChoiceReader(input)
@@ -13,6 +14,9 @@ struct DissectorTarget: FuzzTarget {
         var dissector = PacketDissector()
         dissector.interest.formUnion(CrossingCheck.interest)
         dissector.interest.formUnion(DecryptedFrames.interest)
+        dissector.interest.formUnion(RequirementJudge.interest)
+        let judge = RequirementJudge()
+        defer { _ = judge.finish() }
         var decrypted = DecryptedFrames()
         let crossing = CrossingCheck()
         defer { crossing.finish() }
@@ -35,6 +39,7 @@ struct DissectorTarget: FuzzTarget {
                 if decapsulator.decapsulate($0).source == nil { fatalError("a decrypted frame is no IP packet") }
             }
             crossing.process(dissection)
+            judge.record(dissection)
             traffic.read(dissection, from: 1, step: "") { _ in "old" }
             text.removeAll()
             TextRenderer().append(dissection, to: &text)

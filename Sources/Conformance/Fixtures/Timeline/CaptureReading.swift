@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import RequirementChecks
 import TotemSecurity
 
 /// Dissects the captures of a fixture, and passes each packet to a callback.
@@ -15,7 +16,7 @@ public enum CaptureReading {
         let source = MergedPackets(try paths.map { try PacketReader(path: $0) })
         let loaded = try loadKeys(keys)
         var dissector = PacketDissector(source: source, keys: loaded + clusters.map { SecurityKey(clusterName: $0) })
-        dissector.interest.formUnion([.facts, .payloads])
+        dissector.interest.formUnion(RequirementJudge.interest)
         let dissection = Dissection()
         while let packet = try source.next() {
             dissector.dissect(packet, into: dissection)

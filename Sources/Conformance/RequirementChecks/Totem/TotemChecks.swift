@@ -1,151 +1,109 @@
+import Captures
 import Dissection
+import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// The checks of Totem and its services.
+/// The checks of Totem, knet and the services. It finds each packet's cluster, and passes the packet to its checks.
 struct TotemChecks {
-    private struct Token {
-        var hop: UInt32
-        var sequence: UInt32
-        var requested: [UInt32]
+    private final class Watch {
+        let cluster: Cluster
+        @exclusivity(unchecked) var envelopes: EnvelopeChecks
+        @exclusivity(unchecked) var knet: KnetChecks
+
+        init(_ cluster: Cluster) {
+            self.cluster = cluster
+            envelopes = EnvelopeChecks(cluster: cluster)
+            knet = KnetChecks(cluster: cluster)
+        }
     }
 
-    /// A node has said that it leaves.
-    private struct Farewell {
-        var frame: Int
-        var time: Int64
-        var word: String
-    }
-
-    /// The latest token of each ring.
-    private var tokens: [RingID: Token] = [:]
-    private var ringFarewells: [UInt32: Farewell] = [:]
-    private var quorum = QuorumInvariant()
     private let ledger = Ledger<TotemRequirement>()
+    private var watches: [Watch] = []
+    private static let mostClusters = 16
 
-    /// In nanoseconds. A daemon that has announced its end is gone long before.
-    private static let longestFarewell: Int64 = 3_000_000_000
-
-    mutating func finish() -> [RequirementFinding] { ledger.findings }
-
+    /// Takes every frame of the capture, whatever its protocol.
     mutating func record(_ packet: Dissection) {
-        guard packet.dialect?.generation != nil, packet.problems.isEmpty, packet.earlierRecording == nil else { return }
-        quorum.follow(packet)
-        if packet.message.isEqual(to: "token") {
-            checkToken(packet)
-        } else if packet.message.isEqual(to: "join") {
-            checkJoin(packet)
-        } else if packet.message.isEqual(to: "commit-token") {
-            checkCommitToken(packet)
-        } else if packet.message.isEqual(to: "mcast") {
-            for message in packet.payloads.messages { check(message, packet) }
-        }
-    }
-
-    private func require(
-        _ holds: Bool,
-        _ rule: TotemRequirement,
-        _ packet: Dissection,
-        _ text: @autoclosure () -> String
-    ) {
-        ledger.require(holds, rule, of: .node(packet.node ?? 0), in: packet.frame, text())
-    }
-
-    /// Compares sequence numbers, which wrap around.
-    private static func isBefore(_ one: UInt32, _ other: UInt32) -> Bool { Int32(bitPattern: one &- other) < 0 }
-
-    // MARK: Totem
-
-    private mutating func checkToken(_ packet: Dissection) {
-        guard let ring = packet.ring else { return }
-        let facts = packet.facts
-        let aru = facts.allReceivedUpTo
-        require(
-            !Self.isBefore(facts.sequence, aru),
-            .tokenFields,
-            packet,
-            "the token's aru \(aru) is above its seq \(facts.sequence)"
+        guard packet.content.kind == .datagram, packet.content.length > 0, !packet.repeatsContent,
+            let source = packet.content.source,
+            let destination = packet.content.destination
+        else { return }
+        let arrival = Arrival(
+            frame: packet.frame,
+            time: packet.time,
+            source: source,
+            destination: destination,
+            isInOrder: !packet.isOfSeveralInputs
         )
-        let previous = tokens[ring].flatMap { $0.hop &+ 1 == facts.tokenSequence ? $0 : nil }
-        if let previous {
-            require(
-                !Self.isBefore(facts.sequence, previous.sequence),
-                .tokenFields,
-                packet,
-                "the token's seq falls from \(previous.sequence) to \(facts.sequence)"
-            )
+        let port = packet.content.destinationPort
+        let isKnet = packet.layers.has(.knet)
+        guard isKnet || packet.layers.has(.totem), packet.content.problem == nil,
+            let generation = packet.dialect?.generation
+        else { return recordUnreadable(packet, arrival) }
+        guard let watch = watch(for: packet, of: generation, isKnet: isKnet, port: port) else { return }
+        let cluster = watch.cluster
+        guard !cluster.addresses.hasTwins else { return }
+        cluster.now = arrival
+        let generationOfSender = cluster.layout == .openais080 ? generation : cluster.layout
+        var fields: TotemFields?
+        if packet.layers.has(.totem) {
+            fields = packet.layers.withBytes(of: .totem) {
+                HeaderChecks(cluster: cluster).judge($0, of: packet, as: generationOfSender)
+            }
         }
-        for number in facts.requested {
-            require(
-                !Self.isBefore(facts.sequence, number),
-                .tokenFields,
-                packet,
-                "the token asks for message \(number), although its seq is \(facts.sequence)"
-            )
-            // An older request can outlive the need for it, if flow control has delayed the answer.
-            guard previous?.requested.contains(number) == false else { continue }
-            require(
-                Self.isBefore(aru, number),
-                .tokenFields,
-                packet,
-                "the token asks for message \(number), although its aru is \(aru)"
-            )
+        if isKnet { packet.layers.withBytes(of: .knet) { watch.knet.judge($0, carrying: fields, of: packet) } }
+        watch.envelopes.judge(readable: packet, fields)
+    }
+
+    mutating func finish() -> [RequirementFinding] {
+        var ids: [Sender: Sender] = [:]
+        for watch in watches where !watch.cluster.addresses.hasTwins {
+            watch.envelopes.finish()
+            watch.cluster.finish()
+            for node in watch.cluster.nodes.values { ids[watch.cluster.sender(node.id)] = node.cmanID.map(Sender.node) }
         }
-        tokens[ring] = Token(hop: facts.tokenSequence, sequence: facts.sequence, requested: facts.requested)
-        if let node = packet.node, let farewell = ringFarewells[node], hasStayed(node, after: farewell, packet) {
-            ringFarewells[node] = nil
+        return ledger.findings.map { $0.renaming(ids) }
+    }
+
+    private mutating func watch(for packet: Dissection, of generation: TotemGeneration, isKnet: Bool, port: UInt16)
+        -> Watch?
+    {
+        var layout = generation == .corosync1 ? .openais080 : generation
+        if layout == .openais080 || layout == .corosync2, let other = misplacedLayout(of: packet, layout, port: port) {
+            layout = other
+        }
+        let known = watches.first {
+            $0.cluster.layout == layout && $0.cluster.isKnet == isKnet && $0.cluster.uses(port)
+        }
+        guard known == nil, watches.count < Self.mostClusters else { return known }
+        watches.append(Watch(Cluster(layout, isKnet: isKnet, port: port, start: packet.time, ledger: ledger)))
+        return watches.last
+    }
+
+    /// Without its crypto header, a packet of corosync 2 looks like one of corosync 1.
+    private func misplacedLayout(of packet: Dissection, _ layout: TotemGeneration, port: UInt16) -> TotemGeneration? {
+        guard layout == .openais080, packet.envelope == nil else { return nil }
+        return packet.layers.withBytes(of: .totem) { bytes in
+            let hasAddresses = bytes.count > 14 && (1...3).contains(bytes[0])
+            let clusters = watches.lazy.map(\.cluster).filter { $0.layout == .corosync2 && $0.uses(port) }
+            guard hasAddresses ? (1...2).contains(bytes[8]) : !clusters.isEmpty,
+                let fields = try? TotemFields(reading: bytes, of: .corosync2)
+            else { return nil }
+            let isOfCorosync2 =
+                hasAddresses
+                ? fields.origin == fields.headerNode && !clusters.isEmpty
+                : clusters.contains { $0.ring(fields.ring) != nil }
+            return isOfCorosync2 ? .corosync2 : nil
         }
     }
 
-    private mutating func checkJoin(_ packet: Dissection) {
-        guard let node = packet.node else { return }
-        let facts = packet.facts
-        // It leaves, or it has started again.
-        if facts.isLeave || facts.processors.count == 1 { ringFarewells[node] = nil }
-        guard !facts.isLeave else { return }
-        require(facts.processors.contains(node), .joinLists, packet, "the join of node \(node) does not name that node")
-    }
-
-    private mutating func checkCommitToken(_ packet: Dissection) {
-        guard let ring = packet.ring else { return }
-        let facts = packet.facts
-        require(
-            facts.processors.contains(ring.representative),
-            .representative,
-            packet,
-            "the representative of ring \(ring) is none of its members"
-        )
-        // It comes from a ring of its own, so it has started again.
-        for (node, former) in zip(facts.processors, facts.formerRings)
-        where facts.formerRings.count(where: { $0 == former }) == 1 {
-            ringFarewells[node] = nil
+    private func recordUnreadable(_ packet: Dissection, _ arrival: Arrival) {
+        let isCut = packet.content.problem != nil
+        guard isCut || packet.message.isEqual(to: "unknown") || packet.message.isEqual(to: "encrypted") else { return }
+        for watch in watches where watch.cluster.uses(packet.content.destinationPort) {
+            watch.cluster.absences.isBlind = true
+            watch.cluster.now = arrival
+            if !isCut { watch.envelopes.judge(unreadable: packet) }
         }
-    }
-
-    private mutating func check(_ message: PacketPayloads.Message, _ packet: Dissection) {
-        if message.kind == .voteQuorumReconfigure { quorum.noteReconfiguration(in: packet) }
-        guard message.kind == .voteQuorumNodeInfo, message.generation >= .corosync2 else { return }
-        var info: VoteQuorumNodeInfo?
-        packet.payloads.withBytes(of: message) {
-            info = try? VoteQuorumNodeInfo(reading: $0, byteOrder: message.byteOrder)
-        }
-        guard let info, info.nodeid == message.sender else { return }
-        if let complaint = quorum.contradiction(in: info, of: packet) { require(false, .quorate, packet, complaint) }
-        guard VoteQuorumFlags(rawValue: info.flags).contains(.leaving), ringFarewells[message.sender] == nil else {
-            return
-        }
-        ringFarewells[message.sender] = Farewell(frame: packet.frame, time: packet.time, word: "LEAVING")
-    }
-
-    /// `packet` shows that the node is still a member. Returns whether that is a violation.
-    private mutating func hasStayed(_ node: UInt32, after farewell: Farewell, _ packet: Dissection) -> Bool {
-        let isLate = packet.time &- farewell.time > Self.longestFarewell
-        require(
-            !isLate,
-            .leaving,
-            packet,
-            "node \(node) is still a member, but said \(farewell.word) in frame \(farewell.frame)"
-        )
-        return isLate
     }
 }

@@ -17,6 +17,7 @@ extension TotemDissector {
         into result: Dissection
     ) {
         result.upperProtocols.append(KnetPacket.protocolName)
+        if result.interest.contains(.layers) { result.layers.add(.knet, bytes) }
         let byteOrder = KnetPacket.byteOrder(of: bytes)
         var packet = KnetPacket()
         do throws(WireError) {

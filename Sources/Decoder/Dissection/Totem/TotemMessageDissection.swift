@@ -17,6 +17,7 @@ extension TotemDissector {
         into result: Dissection
     ) {
         result.upperProtocols.append(Self.protocolName)
+        if result.interest.contains(.layers) { result.layers.add(.totem, bytes) }
         if result.wantsFields { result.tree.beginProtocol(Self.protocolName, at: 0) }
         do throws(WireError) {
             let (kind, byteOrder) = if let identified { identified } else { try TotemPacket<Dialect>.identify(bytes) }
@@ -306,6 +307,7 @@ extension TotemDissector {
     ) {
         result.message = kind.name
         result.upperProtocols.append(Self.protocolName)
+        if result.interest.contains(.layers) { result.layers.add(.totem, bytes) }
         var test = RingTest()
         do throws(WireError) {
             if result.wantsFields {
