@@ -289,7 +289,7 @@ class Agent:
             "isIdle": True,
             "nodes": [{"id": node.id, "name": name, "state": state(name)} for name, node in model.nodes.items()],
             **{key: [] for key in ("pending", "failures", "failedFencing", "pins")},
-            "isInMaintenance": False,
+            "isInMaintenance": model.state.settings.get(_key({"property": {"name": "maintenance-mode"}})) == "true",
             "ignoresQuorum": False,
         }
 

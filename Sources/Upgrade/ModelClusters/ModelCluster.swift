@@ -405,6 +405,7 @@ package final class ModelCluster: UpgradeSite {
         guard node.runs(.pacemaker) else { return report }
         var pacemaker = PacemakerState()
         pacemaker.dc = dc?.name
+        pacemaker.isInMaintenance = settings[.maintenanceMode] == "true"
         pacemaker.isIdle = service.flatMap { update.failures[$0] } == nil
         pacemaker.failures = update.failures.map { "database_\($0.value) on \($0.key)" }.sorted()
         pacemaker.nodes = nodes.map {

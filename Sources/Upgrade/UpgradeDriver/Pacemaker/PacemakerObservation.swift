@@ -30,6 +30,7 @@ extension PacemakerMethod: MethodObservation {
             let cause = snapshot.survey.losses[name] == nil ? "a service has failed there" : "of its loss"
             return DriverFinding(.stepFailed, node: name, "is in standby, because \(cause); `apply` ends that")
         }
+        if !isRunning, let maintenance = progress.lastingMaintenance { problems.append(maintenance) }
         return snapshot.lossReports + problems + (isRunning ? [] : leftoverBans(on: snapshot) + remainingBans)
     }
 

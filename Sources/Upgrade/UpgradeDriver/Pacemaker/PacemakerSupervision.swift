@@ -21,6 +21,11 @@ extension PacemakerMethod: MethodSupervision {
 
     func respond(to failure: DriverOutcome, in step: Step, undoing: Bool) throws -> DriverOutcome {
         if step.retreats, failure.seen.contains(where: \.callsForRetreat) { return try retreat(after: failure) }
+        if let maintenance = progress.lastingMaintenance {
+            var outcome = failure
+            outcome.seen.append(maintenance)
+            return outcome
+        }
         guard undoing else { return failure }
         var outcome = try undo(after: failure)
         guard step.retreats, outcome.outcome == .failed, progress.visit == nil else { return outcome }

@@ -109,7 +109,7 @@ extension UpgradePlan {
             lines += stages.dropFirst().enumerated().map { "  \($0 + 1). \($1.text.visible)" }
             return
                 (lines + [
-                    "", "No node leaves the ring. Each step is verified on every node, and can be rolled back.", "",
+                    "", "No node is stopped. Each step is verified on every node, and can be rolled back.", "",
                 ])
                 .joined(separator: "\n")
         }

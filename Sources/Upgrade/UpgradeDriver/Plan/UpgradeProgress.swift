@@ -211,6 +211,8 @@ package struct UpgradeProgress: Sendable {
         if let stage = entry.stage, entry.step == .verify, entry.state == .done {
             verifiedStage = stage
             isStageSettled = true
+            // It is restored, and the administrator may change it before the next stage.
+            settings.removeAll { $0.setting == .maintenanceMode }
         }
         if entry.purpose == .rollback { isBeingAbandoned = true }
         if entry.step == .release, entry.state == .done { ending = entry.purpose }

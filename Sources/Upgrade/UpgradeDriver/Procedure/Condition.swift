@@ -39,6 +39,8 @@ enum Condition: Sendable, Equatable {
     case noFurtherHarm
     case hasDependentUnits
     case canWaitInStandby
+    /// It holds only if a Pacemaker with a DC says so, because no other can change the mode.
+    case managesResources
 
     /// Completes "if".
     var text: String {
@@ -72,6 +74,7 @@ enum Condition: Sendable, Equatable {
         case .runsPlainService(let name): "\(name) has a plain resource"
         case .hasDependentUnits: "any has stopped with it"
         case .canWaitInStandby: "the other nodes run every service"
+        case .managesResources: "it is not in maintenance mode"
         case .noFurtherHarm: "nothing fails on another upgraded node"
         }
     }
@@ -102,6 +105,7 @@ extension ClusterSnapshot {
             let isForeign = progress.visit?.node != name && !progress.withdrawn.contains(name)
             return isLost || isForeign || plan[name].flatMap(state) != .standby
         case .runsPlainService(let name): return onlineNodes.contains(name) && !plainServices(on: name).isEmpty
+        case .managesResources: return nodesWithDC().first?.pacemaker.isInMaintenance == false
         case .noFurtherHarm: return harm.isEmpty
         default: return holdsForVisit(condition, of: node)
         }
@@ -150,7 +154,8 @@ extension ClusterSnapshot {
             guard condition == .hasServicesToMove else { return !servicesOnTrial(beside: node).isEmpty }
             return !progress.updated.isEmpty && (instances == nil || !movableServices(on: node).isEmpty)
         case .cman, .isPrimary, .hasBans, .primaryIsAway, .isAway, .promotionKeepsFailing, .hasPrimary,
-            .lacksPrimary, .isInService, .runsPlainService, .noFurtherHarm, .hasNoPrimary, .wouldFollowUpdate,
+            .lacksPrimary, .isInService, .runsPlainService, .noFurtherHarm, .managesResources, .hasNoPrimary,
+            .wouldFollowUpdate,
             .wouldNotFollowUpdate:
             return holds(condition, for: node)
         }

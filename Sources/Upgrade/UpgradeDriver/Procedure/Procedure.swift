@@ -65,10 +65,12 @@ struct Procedure {
         let subject = GateDefinition.Subject.stage(index)
         let links = GateDefinition(name: .links, checks: [.clusterHealthy, .links], subject: subject)
         let wire = GateDefinition(name: .wire, checks: [.clusterHealthy, .wire], subject: subject, duration: .settle)
-        var steps = [
+        let changesKey = mayChangeKey(stage: index)
+        var steps = changesKey ? [enteringMaintenance(stage: index)] : []
+        steps += [
             Step(.write, title, gates: [reloadGate(stage: index)], actions: [.send(.write(stage.files), to: members)]),
             Step(.reload, actions: [.send(.reload, to: .eachRing)]),
-            Step(.verify, actions: [.wait(links), .wait(wire)]),
+            Step(.verify, actions: [.wait(links), .wait(wire)] + (changesKey ? [.restore(.maintenanceMode)] : [])),
         ]
         for position in steps.indices {
             steps[position].stage = index

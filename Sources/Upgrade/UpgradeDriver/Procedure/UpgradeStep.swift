@@ -24,7 +24,7 @@ package enum UpgradeStep: String, Codable, Sendable {
     // A retreat's steps.
     case retreat, steer, recall, rescue, resync, withdraw, recover, readmit, lose, trust
     // A reload's steps.
-    case write, reload, verify
+    case maintenance, write, reload, verify
     // The steps of a move from cman.
     case publish, republish, relocate, include, exclude, validate
     case proveDisks = "prove-disks"
@@ -140,6 +140,7 @@ package enum UpgradeStep: String, Codable, Sendable {
         case .recover: "verify that the services run"
         case .readmit: "end the standby of the failed node"
         case .write: "write the configuration"
+        case .maintenance: "enter maintenance mode for the change of key"
         case .reload: "reload corosync.conf"
         case .verify: "verify it on the wire"
         case .publish: "give the old nodes a new version of cluster.conf"

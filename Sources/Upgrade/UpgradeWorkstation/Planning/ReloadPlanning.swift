@@ -57,12 +57,9 @@ extension Planner {
             let remedy = isEncrypted ? "pass --new-key to replace its key" : "pass --encrypt"
             fail("key", "the ring \(isEncrypted ? "already has a" : "has no") key", remedy: remedy)
         }
-        let remedy = "set maintenance-mode=true before `apply`, and clear it afterwards, so that no node is fenced"
-        note(
-            "key",
-            "a busy node can miss the change of key, and then leaves the ring for a moment",
-            remedy: plan.hasPacemaker ? remedy : "choose a quiet time"
-        )
+        let race = "a busy node can miss the change of key, and then leaves the ring for a moment"
+        let precaution = ", so `apply` keeps Pacemaker in maintenance mode meanwhile, and nothing fails over"
+        note("key", race + (plan.hasPacemaker ? precaution : ""), remedy: "choose a quiet time")
         let changed = request.encrypts ? ConfigurationEdit.encrypting(text, conf) : text
         let key = try directory.store(Self.randomBytes(256), as: "authkey", for: conf.keyPath, isSecret: true)
         try addStage(isEncrypted ? "replace the key" : "enable encryption (aes256, sha256) with a new key", changed) {
