@@ -31,7 +31,7 @@ public struct FixtureLibrary: Sendable {
     public func verify(_ name: String, against capture: Capture? = nil) throws -> Report {
         let stored = try fixture(name)
         let other = capture.map { stored.with(captures: $0.paths, keys: $0.keys, clusters: $0.clusters) }
-        let result = FixtureVerifier().verify(other ?? stored)
+        let result = FixtureVerifier(requirements: try catalogue.requirements()).verify(other ?? stored)
         // Otherwise a test that expects `bad` would pass without its capture.
         if let unread = result.failures.first(where: { $0.check == "files" }) { throw UsageError(unread.outcome.text) }
         let failures = result.failures.map { "\($0.check): \($0.outcome.text)" }

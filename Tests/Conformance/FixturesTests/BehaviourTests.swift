@@ -40,7 +40,7 @@ import Testing
             )
         }
         #expect(try against("corosync-3/3.1.7-udpu-kill").isEmpty)
-        #expect(try against("corosync-3/3.1.7-udp-form") == ["behaviour"])
+        #expect(try against("corosync-3/3.1.7-udp-form").contains("behaviour"))
     }
 
     @Test(

@@ -42,6 +42,7 @@ import Testing
         Change(kill, ring, "{node: 2, ring: \"1.18\", members: [1, 2]}", "formations"),
         Change(kill, ring, "{node: 2, ring: \"1.17\", members: [1, 2, 3]}", "formations"),
         Change(kill, "      - 1/10481 50 ad2ead4d alpha\n", "", "deliveries"),
+        Change("corosync-3/3.1.7-knet-partition", "uncaptured: [5, 6]", "uncaptured: [5]", "deliveries"),
         Change(kill, "process: 10493", "process: 10494", "deliveries"),
     ]
 

@@ -27,8 +27,13 @@ import WireFormat
         result.failures.first { $0.check == "wire" }?.outcome.text ?? ""
     }
 
-    /// The failure after `change` is applied to every datagram that holds `message`.
-    private func failure(_ name: String, changing message: String, _ change: (inout [UInt8]) -> Void) throws -> String {
+    /// The failure after `change` is applied to every datagram that holds `message`, or only to those from `address`.
+    private func failure(
+        _ name: String,
+        changing message: String,
+        from address: String? = nil,
+        _ change: (inout [UInt8]) -> Void
+    ) throws -> String {
         let folder = try TemporaryFolder()
         defer { withExtendedLifetime(folder) {} }
         let path = folder.path + "/changed.pcap"
@@ -38,7 +43,9 @@ import WireFormat
                 let destination = packet.content.destinationEndpoint
             else { return }
             var bytes = packet.tree.withBytes(ofRun: 0) { Array($0) }
-            if packet.message.description == message { change(&bytes) }
+            let isChosen = address.map { $0 == source.address.description } ?? true
+            if packet.message.description == message, isChosen { change(&bytes) }
+            guard !bytes.isEmpty else { return }
             try bytes.withUnsafeBytes { try writer.write($0, from: source, to: destination, time: packet.time) }
         }
         return failure(try verify(name, [path]))
@@ -55,7 +62,8 @@ import WireFormat
     )
     func everyMessageOfAReleasedBuildIsCompared(name: String) throws {
         let result = try verify(name, against: name)
-        #expect(result.failures.isEmpty && result.skips.isEmpty, "\(result.line)")
+        #expect(result.failures.isEmpty, "\(result.line)")
+        #expect(!result.skips.contains { $0.check == "messages" }, "\(result.line)")
     }
 
     @Test(
@@ -140,6 +148,17 @@ import WireFormat
         #expect(longer.hasPrefix("cman.endtrans is 4 bytes longer"))
         let renumbered = try failure(Self.kernel, changing: "endtrans") { $0[command] = 99 }
         #expect(renumbered.hasPrefix("cman.endtrans has an unknown cmd"))
+    }
+
+    @Test func aSoundSenderHidesNoWrongOne() throws {
+        let (name, third, command) = ("cman-5/02-join3-k", "10.77.1.3", 20)
+        let members = try failure(name, changing: "hello", from: third) { $0.swapAt(command + 2, command + 3) }
+        #expect(members.hasPrefix("cman.hello: members is 768 from the new build"))
+        #expect(members.hasSuffix(", node 3]"))
+        let version = try failure(name, changing: "joinreq", from: third) { $0[command + 12] = 4 }
+        #expect(version.contains("major is 4"))
+        #expect(version.contains(", node 3]"))
+        #expect(try failure(name, changing: "ack", from: third) { $0 = [] } == "node 3 sends no cman.ack")
     }
 
     @Test(.slow) func whatCannotBeComparedDoesNotPass() throws {

@@ -14,8 +14,8 @@ public enum CheckOutcome: Sendable, Hashable {
 }
 
 /// A check of a fixture, by name: `dialect`, `problems`, `bytes`, `roundtrip`, `invariants`, `crossing`, `summary`,
-/// `counts`, `views`, `formations`, `departures`, `deliveries`, `behaviour`, `wire`, `messages`, `expectations`,
-/// `requirements`, `replay`.
+/// `counts`, `views`, `formations`, `departures`, `deliveries`, `behaviour`, `memberships`, `synchronisation`, `wire`,
+/// `messages`, `expectations`, `requirements`, `replay`.
 public struct CheckResult: Sendable, Hashable {
     /// The name of the check.
     public var check: String

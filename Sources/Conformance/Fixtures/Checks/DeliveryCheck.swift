@@ -15,6 +15,11 @@ struct DeliveryCheck {
         var local = 0
         for reception in expected {
             let messages = timeline.messages(for: reception)
+            let uncaptured = Self.uncaptured(reception.messages, messages)
+            // A library of an earlier release has no such marks.
+            if !reception.uncaptured.isEmpty, reception.uncaptured != uncaptured {
+                return .failed("\(reception.receiver): the uncaptured messages are \(uncaptured), not those listed")
+            }
             if timeline.missingMessages > 0 {
                 // Messages that the capture lost cannot be checked. Those that it holds must have been received, in the
                 // same order.
@@ -37,6 +42,16 @@ struct DeliveryCheck {
             text += "; the capture lacks \(timeline.missingMessages) packets of the sequence"
         }
         return .passed(text)
+    }
+
+    /// The positions, from 1, of the `received` messages that the packets do not carry.
+    static func uncaptured(_ received: [DeliveredMessage], _ carried: [DeliveryTimeline.Delivery]) -> [UInt32] {
+        var rest = carried[...]
+        return zip(UInt32(1)..., received).compactMap { position, message in
+            guard let next = rest.first, agree(next.message, message) else { return position }
+            rest.removeFirst()
+            return nil
+        }
     }
 
     private struct Difference: Error {

@@ -4,7 +4,7 @@ import RequirementChecks
 
 /// Runs all checks of a fixture.
 public struct FixtureVerifier: Sendable {
-    /// The protocol requirements; nil skips their check.
+    /// The protocol requirements; nil if the library has none.
     public var requirements: RequirementCatalogue?
     /// Replays a fixture's captured daemons against the engines. Only the tests provide it.
     public var replay: (@Sendable (Fixture) throws -> CheckOutcome)?
@@ -58,8 +58,10 @@ public struct FixtureVerifier: Sendable {
         add("bytes", bytes.accounting)
         add("roundtrip", bytes.roundTrip)
         // Constructed packets illustrate layouts, and belong to no run of a protocol.
-        if fixture.settings.provenance.kind == .recorded, let outcome = invariants.finish().outcome {
-            add("invariants", outcome)
+        if fixture.settings.provenance.kind == .recorded {
+            let broken = RequirementID.all.map(\.description).filter { fixture.settings.skips[$0] != nil }
+            if let outcome = invariants.finish().outcome(skipping: Set(broken)) { add("invariants", outcome) }
+            result.checks += broken.map { CheckResult($0, .skipped(fixture.settings.skips[$0] ?? "")) }
         }
         if let outcome = crossing.finish(expecting: expected.behaviour.crossings) { add("crossing", outcome) }
         if !fixture.isOtherRecording {
@@ -71,6 +73,9 @@ public struct FixtureVerifier: Sendable {
             add("behaviour", BehaviourCheck(timeline: timeline).outcome(expected.behaviour))
         }
         if let stored = fixture.stored {
+            for check in try scenario(of: stored, in: timeline, nodes: fixture.settings.nodes) {
+                add(check.check, check.outcome)
+            }
             let wire = try WireCheck(stored: stored, new: fixture)
             add("wire", wire.outcome(requiresMessages: expected.behaviour.isEmpty))
             if let omissions = wire.omissions { add("messages", .skipped(omissions)) }
@@ -87,13 +92,44 @@ public struct FixtureVerifier: Sendable {
         }
         if let replay { add("replay", try replay(fixture)) }
         evidence.add(result.checks)
-        if let requirements {
+        if fixture.isOtherRecording {
+            if fixture.stored?.settings.requirements.isEmpty == false {
+                add("requirements", .skipped("the fixture's list describes the stored capture"))
+            }
+        } else if let requirements {
             result.requirements = evidence.exercised(
                 of: requirements.requirements,
                 named: fixture.settings.requirements
             )
             add("requirements", check(fixture.settings.requirements, exercised: Set(result.requirements), requirements))
+        } else {
+            add("requirements", .skipped("the library has no docs/protocol/requirements.md"))
         }
+    }
+
+    /// Whether the scenario of the fixture `stored` took place in the recording `new`.
+    private func scenario(of stored: Fixture, in new: CaptureTimeline, nodes: [FixtureNode]) throws -> [CheckResult] {
+        guard stored.settings.provenance.kind == .recorded else {
+            return [CheckResult("memberships", .skipped("the stored packets were constructed, and are no scenario"))]
+        }
+        var baseline = CaptureTimeline(nodes: nodes)
+        try CaptureReading.forEachPacket(of: stored) { baseline.record($0) }
+        let expected = try stored.expectations()
+        let scenario = ScenarioCheck(stored: baseline, new: new, expected: expected)
+        var checks = [CheckResult("memberships", scenario.memberships)]
+        if !expected.departures.isEmpty {
+            let (outcome, unseen) = scenario.departures
+            checks.append(CheckResult("departures", outcome))
+            if case .passed = outcome, !unseen.isEmpty {
+                let nodes = unseen.map { "node \($0.node) at \(yamlSeconds($0.at)) s" }.joined(separator: ", ")
+                checks.append(CheckResult("departures", .skipped("the stored capture does not show that of \(nodes)")))
+            }
+        }
+        checks.append(CheckResult("synchronisation", scenario.synchronisation))
+        if !expected.receptions.isEmpty {
+            checks.append(CheckResult("deliveries", .skipped("a capture does not show what the clients received")))
+        }
+        return checks
     }
 
     /// Why the fixture would pass whatever its daemons did; nil if it does check something.

@@ -2,8 +2,9 @@ import RequirementChecks
 
 extension RequirementReport {
     /// The outcome of the check `invariants` (docs/reference/fixtures.md#invariants). Nil if nothing was checked.
-    var outcome: CheckOutcome? {
-        let violations = violations
+    /// `skips` has the ids of the requirements that the capture is known to break.
+    func outcome(skipping skips: Set<String>) -> CheckOutcome? {
+        let violations = violations.filter { !skips.contains($0.requirement.description) }
         guard violations.isEmpty else {
             let listed = violations.prefix(5).map(\.description)
             let more = violations.count - listed.count

@@ -1,7 +1,8 @@
 import CompatWire
 import Reporting
 
-/// Compares the wire format of another recording with that of a fixture's stored capture.
+/// Compares the wire format of another recording with that of a fixture's stored capture: for all senders together,
+/// and then for each, so that a sound sender hides no wrong one.
 struct WireCheck {
     private static let shownChanges = 3
     /// Timing decides whether a recording has these messages.
@@ -10,9 +11,22 @@ struct WireCheck {
         "cman.portenq", "cman.portstatus",
     ]
 
+    /// Every member sends these, whatever its role.
+    private static let ofEveryMember: Set<String> = [
+        "token", "ping", "pong", "sync.barrier", "sync.service-build", "votequorum.nodeinfo", "cmap.mcast",
+        "cman.transition", "cman.ack", "cman.barrier",
+    ]
+    /// A node's role or the moment decides these values, so only those of all senders together are compared.
+    private static let situational: Set<String> = [
+        "type", "reason", "opinion", "status", "total_votes", "listening", "port", "remote_port", "subcmd", "seqflags",
+        "entries.state", "hello.flags", "flags", "name", "nodeid", "compress",
+    ]
+
     private let stored: RecordedTraffic
     private let new: RecordedTraffic
     private let changes: [WireChange]
+    /// For each message, the senders in which it has changed.
+    private var senders: [String: [UInt32]] = [:]
     /// A port or a compression that whoever made the capture may have chosen.
     private let settings: [WireChange]
 
@@ -21,11 +35,27 @@ struct WireCheck {
         let after = try RecordedTraffic.Cluster(of: new)
         self.stored = try RecordedTraffic(of: stored, before.including(after))
         self.new = try RecordedTraffic(of: new, after.including(before))
-        let traffic = new.origin == .encryptedScenario ? self.new.traffic.withoutFormats : self.new.traffic
-        let found = WireComparison(
-            old: .init(build: "the stored build", traffic: self.stored.traffic),
-            new: .init(build: "the new build", traffic: traffic)
-        ).changes
+        func compare(_ traffic: Traffic, with baseline: Traffic) -> [WireChange] {
+            let traffic = new.origin == .encryptedScenario ? traffic.withoutFormats : traffic
+            return WireComparison(
+                old: .init(build: "the stored build", traffic: baseline),
+                new: .init(build: "the new build", traffic: traffic)
+            ).changes
+        }
+        var found = compare(self.new.traffic, with: self.stored.traffic)
+        for (node, traffic) in self.new.senders.sorted(by: { $0.key < $1.key }) {
+            // Only a few examples are kept, so the node's own come first.
+            var baseline = self.stored.senders[node] ?? Traffic()
+            baseline.add(self.stored.traffic)
+            let misfits = self.stored.traffic.deviatingNames
+            for change in compare(traffic, with: baseline) where !misfits.contains(change.message) {
+                if !found.contains(where: { $0.message == change.message }) {
+                    guard !Self.situational.contains(change.field ?? "") else { continue }
+                    found.append(change)
+                }
+                if node != 0 { senders[change.message, default: []].append(node) }
+            }
+        }
         settings = found.filter { $0.kind == .setting && new.origin == .unknown }
         changes = found.filter { $0.kind != .setting || new.origin != .unknown }
     }
@@ -38,7 +68,7 @@ struct WireCheck {
         let changes = changes.filter { $0.kind != .unknown || !misfits.contains($0.message) }
         if !changes.isEmpty {
             let rest = changes.dropFirst(Self.shownChanges).map(\.message)
-            let parts = changes.prefix(Self.shownChanges).map(Self.text) + Self.list("also changed", Set(rest))
+            let parts = changes.prefix(Self.shownChanges).map(text) + Self.list("also changed", Set(rest))
             return .failed(parts.joined(separator: "; "))
         }
         if let first = new.firstUnreadable, stored.firstUnreadable == nil {
@@ -52,7 +82,12 @@ struct WireCheck {
             let cause = settings.first?.summary ?? "check that it covers the fixture's whole scenario"
             return .failed("the new capture has no \(absent); \(cause)")
         }
-        return .passed("\(compared.count) kinds of messages")
+        for (node, traffic) in stored.senders.sorted(by: { $0.key < $1.key }) where requiresMessages && node != 0 {
+            let sent = new.senders[node]?.messageNames ?? []
+            let lacking = traffic.messageNames.intersection(Self.ofEveryMember).subtracting(sent).sorted()
+            guard lacking.isEmpty else { return .failed("node \(node) sends no \(lacking.joined(separator: ", "))") }
+        }
+        return .passed("\(compared.count) kinds of messages from \(new.senders.keys.count { $0 != 0 }) senders")
     }
 
     /// What could not be compared; nil if everything was.
@@ -71,8 +106,9 @@ struct WireCheck {
         names.isEmpty ? [] : ["\(names.sorted().joined(separator: " ")) (\(label))"]
     }
 
-    private static func text(of change: WireChange) -> String {
+    private func text(of change: WireChange) -> String {
         let frames = change.excerpts.reversed().map { "\($0.capture) frame \($0.frame)" }
-        return "\(change.summary.visible) [offset \(change.offset), \(frames.joined(separator: ", "))]"
+        let nodes = (senders[change.message] ?? []).map { "node \($0)" }
+        return "\(change.summary.visible) [offset \(change.offset), \((frames + nodes).joined(separator: ", "))]"
     }
 }

@@ -142,6 +142,8 @@ public struct Reception: Sendable, Hashable {
     /// When it stopped receiving.
     public var until: Double?
     public var messages: [DeliveredMessage] = []
+    /// The positions in `messages`, from 1, of those that no packet of the capture carries.
+    public var uncaptured: [UInt32] = []
 
     public init(receiver: String, node: UInt32, service: Service, hash: ContentHash) {
         self.receiver = receiver

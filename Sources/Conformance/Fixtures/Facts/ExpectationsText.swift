@@ -118,7 +118,9 @@ extension Departure {
 
 extension Reception {
     fileprivate init(_ section: YAMLFile) throws {
-        try section.allowOnly(["receiver", "node", "process", "service", "hash", "places", "from", "until", "messages"])
+        try section.allowOnly([
+            "receiver", "node", "process", "service", "hash", "places", "from", "until", "uncaptured", "messages",
+        ])
         self.init(
             receiver: try section.requiredText("receiver"),
             node: try section.requiredNumber("node"),
@@ -129,6 +131,7 @@ extension Reception {
         places = try section.texts("places") ?? []
         from = try section.seconds("from")
         until = try section.seconds("until")
+        uncaptured = try section.numbers("uncaptured") ?? []
         messages = try (section.texts("messages") ?? []).map { line in
             guard let message = DeliveredMessage(line: line) else {
                 throw section.error(
@@ -148,6 +151,7 @@ extension Reception {
         if !places.isEmpty { text += "    places: [\(places.map(YAMLText.scalar).joined(separator: ", "))]\n" }
         if let from { text += "    from: \(yamlSeconds(from))\n" }
         if let until { text += "    until: \(yamlSeconds(until))\n" }
+        if !uncaptured.isEmpty { text += "    uncaptured: \(list(uncaptured))\n" }
         if messages.isEmpty {
             text += "    messages: []"
         } else {

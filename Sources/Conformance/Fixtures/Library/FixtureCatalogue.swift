@@ -1,3 +1,4 @@
+import Dissection
 import FoundationEssentials
 
 /// A capture with its expected interpretation.
@@ -23,7 +24,7 @@ public struct Fixture: Sendable {
         case encryptedScenario
     }
 
-    /// Of the expectations, only `behaviour` applies to another recording.
+    /// Another recording is compared with the stored one, and with `behaviour`.
     var isOtherRecording: Bool { storedSettings != nil }
 
     /// For another recording, the fixture as it is in the library.
@@ -42,6 +43,8 @@ public struct Fixture: Sendable {
         other.dialect = settings.dialect
         other.provenance = settings.provenance
         other.skips = settings.skips
+        // Its tokens have addresses instead of node ids.
+        if settings.dialect == Dialect.totem2005.name.description { other.nodes = settings.nodes }
         return Fixture(
             name: name,
             directory: directory,
@@ -66,6 +69,8 @@ public struct Fixture: Sendable {
         var lasting = Expectations()
         lasting.source = expected.source
         lasting.behaviour = expected.behaviour
+        // Malformed packets are a deliberate part of a scenario.
+        lasting.malformed = expected.malformed
         return lasting
     }
 

@@ -97,7 +97,13 @@ public struct FixtureDraft {
         expected.departures = report.departures.filter { $0.at >= 0 && $0.at <= end }.sorted {
             ($0.at, $0.node) < ($1.at, $1.node)
         }
-        expected.receptions = report.receptions.filter { !$0.messages.isEmpty }
+        expected.receptions = report.receptions.filter { !$0.messages.isEmpty }.map { reception in
+            var marked = reception
+            if settings.skips["deliveries"] == nil {
+                marked.uncaptured = DeliveryCheck.uncaptured(reception.messages, timeline.messages(for: reception))
+            }
+            return marked
+        }
         return expected
     }
 

@@ -1,4 +1,5 @@
 import Captures
+import CmanWire
 import Dissection
 import WireFormat
 
@@ -25,6 +26,13 @@ struct CmanTimeline {
     /// NODEDOWN messages: the time, the failed node, and the reason.
     private(set) var deaths: [(at: Double, node: UInt32, reason: UInt64)] = []
 
+    /// The generations whose members are known, in order.
+    private(set) var generations: [Membership] = []
+
+    /// For each node, its place in `generations`.
+    private var current: [UInt32: Int] = [:]
+    /// The HELLOs of the nodes whose generation began before the capture.
+    private var unplaced: [UInt32: (generation: UInt64, members: UInt64)] = [:]
     private var latest: [UInt32: MembershipView] = [:]
     private var transitions: [UInt32: Transition] = [:]
     private var announcedDeaths: [Sent: UInt32] = [:]
@@ -33,6 +41,7 @@ struct CmanTimeline {
     mutating func record(_ packet: Dissection, at time: Double) {
         guard let node = packet.node else { return }
         let fields = PacketFields(packet.tree, nodes: 0..<packet.ownNodes)
+        if let index = current[node] { generations[index].end = time }
         switch packet.message.description {
         case "starttrans":
             guard let generation = fields.number("generation"), transitions[node]?.generation != generation else {
@@ -62,6 +71,11 @@ struct CmanTimeline {
             if let target = fields.word("target_id") { remove(node, from: target, at: time) }
         case "hello":
             hello(node, fields, at: time)
+        case "barrier":
+            guard fields.number("subcmd") == UInt64(CmanBarrierPhase.complete.rawValue), let index = current[node],
+                fields.text("name") == generations[index].name.replacing("generation ", with: "TRANSITION.")
+            else { return }
+            generations[index].steps[.completion, default: [:]][node] = 1
         default: break
         }
     }
@@ -70,14 +84,38 @@ struct CmanTimeline {
         guard let generation = fields.number("generation") else { return }
         var members = (transitions[master]?.acknowledged ?? []).union([master])
         if let joined = fields.word("new_node_id"), joined != 0 { members.insert(joined) }
+        begin(generation, of: members, at: time, isFormedHere: true)
         for node in members {
             guard latest[node]?.generation != generation || latest[node]?.members != members.sorted() else { continue }
             add(MembershipView(at: time, node: node, members: members.sorted(), generation: generation))
         }
     }
 
+    private mutating func begin(_ generation: UInt64, of members: Set<UInt32>, at time: Double, isFormedHere: Bool) {
+        let name = "generation \(generation)"
+        // ENDTRANS may be retransmitted.
+        let known = members.compactMap { current[$0].map { generations[$0] } }
+        guard !known.contains(where: { $0.name == name && $0.members == members.sorted() }) else { return }
+        for node in members { current[node] = generations.count }
+        generations.append(
+            Membership(
+                name: name,
+                side: .kernel,
+                members: members.sorted(),
+                begin: time,
+                end: time,
+                isFormedHere: isFormedHere
+            )
+        )
+    }
+
     private mutating func hello(_ node: UInt32, _ fields: PacketFields, at time: Double) {
         guard let generation = fields.number("generation"), let count = fields.number("members") else { return }
+        if current[node] == nil {
+            unplaced[node] = (generation, count)
+            let peers = Set(unplaced.filter { current[$0.key] == nil && $0.value == (generation, count) }.keys)
+            if peers.count == count { begin(generation, of: peers, at: time, isFormedHere: false) }
+        }
         var view = latest[node] ?? MembershipView(at: time, node: node, members: count == 1 ? [node] : [])
         view.at = time
         view.generation = generation

@@ -33,6 +33,8 @@ struct RecordedTraffic {
     }
 
     private(set) var traffic = Traffic()
+    /// The same for each sender, by its node id.
+    private(set) var senders: [UInt32: Traffic] = [:]
     /// The datagrams to the cluster's ports that have no readable message.
     private(set) var unreadable = 0
     private(set) var firstUnreadable: (frame: Int, isEncrypted: Bool)?
@@ -48,16 +50,17 @@ struct RecordedTraffic {
             guard packet.content.problem == nil, let source = packet.content.source else { return }
             let isEncrypted = packet.message.isEqual(to: "encrypted")
             if packet.dialect != nil, !isEncrypted {
-                reader.read(packet, from: cluster.identities.node(at: source) ?? 0, step: "") { _ in label }
+                reader.read(packet, from: cluster.identities.node(at: source) ?? 0, step: "") { "\($0)" }
             } else if !packet.carries.isEmpty, let name = packet.upperProtocols.last {
                 otherProtocols.insert(name.description)
             } else if isEncrypted || packet.message.isEqual(to: "unknown") {
                 guard cluster.ports.contains(packet.content.destinationPort) else { return }
-                reader.read(packet, from: 0, step: "") { _ in label }
+                reader.read(packet, from: 0, step: "") { "\($0)" }
                 unreadable += 1
                 if firstUnreadable == nil { firstUnreadable = (packet.frame, isEncrypted) }
             }
         }
-        traffic = reader.traffic[label] ?? Traffic()
+        for (name, sent) in reader.traffic { if let node = UInt32(name) { senders[node] = sent } }
+        for (_, sent) in senders.sorted(by: { $0.key < $1.key }) { traffic.add(sent) }
     }
 }

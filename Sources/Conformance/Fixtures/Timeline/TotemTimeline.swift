@@ -11,6 +11,8 @@ import WireFormat
 struct TotemTimeline {
     struct Ring {
         var id: RingID
+        /// The port that its packets are sent to.
+        var port: UInt16 = 0
         /// Addresses that tokens and messages come from.
         var members: Set<IPAddress> = []
         /// When the first ordinary message was sent in it.
@@ -21,6 +23,8 @@ struct TotemTimeline {
         var sequences: Set<UInt64> = []
         var lowest = UInt64.max
         var highest: UInt64 = 0
+        /// How often each node has taken each step of the synchronisation.
+        var steps: [Membership.Step: [UInt32: Int]] = [:]
 
         /// Messages that the capture misses.
         var missing: Int { sequences.isEmpty ? 0 : Int(highest - lowest) + 1 - sequences.count }
@@ -59,6 +63,8 @@ struct TotemTimeline {
     private(set) var cmanLeaves: [(at: Double, node: UInt32, reason: UInt64)] = []
     private(set) var cmanChanges: [CmanChange] = []
 
+    /// A message is captured once for each member that it is sent to.
+    private var countedSteps: Set<DeliveryOrder> = []
     /// For each address its last presence.
     private var latest: [IPAddress: Int] = [:]
 
@@ -72,7 +78,22 @@ struct TotemTimeline {
             if packet.detailText.hasPrefix("LEAVE") { leaves.append((time, source)) }
         default: break
         }
-        for carried in packet.carries { recordCman(carried, of: packet, at: time) }
+        for carried in packet.carries {
+            recordStep(carried)
+            recordCman(carried, of: packet, at: time)
+        }
+    }
+
+    private mutating func recordStep(_ carried: CarriedMessage) {
+        let step: Membership.Step
+        switch carried.kind {
+        case .syncServiceBuild: step = .serviceList
+        case .syncBarrier: step = .serviceBarrier
+        case .cman(.transition): step = .transition
+        default: return
+        }
+        guard let order = carried.order, countedSteps.insert(order).inserted else { return }
+        rings[order.ring, default: Ring(id: order.ring)].steps[step, default: [:]][carried.sender, default: 0] += 1
     }
 
     private mutating func recordRing(_ packet: Dissection, from source: IPAddress, at time: Double) {
@@ -83,6 +104,8 @@ struct TotemTimeline {
         rings[id] = nil
         defer { rings[id] = ring }
         ring.members.insert(source)
+        // With two networks, each has a port of its own.
+        ring.port = ring.port == 0 ? packet.content.destinationPort : min(ring.port, packet.content.destinationPort)
         if isMulticast {
             if ring.usedFrom == nil, !packet.recovers { ring.usedFrom = time }
             if let sequence = packet.ownNumber("seq") {
