@@ -73,12 +73,13 @@ public struct FixtureVerifier: Sendable {
             add("behaviour", BehaviourCheck(timeline: timeline).outcome(expected.behaviour))
         }
         if let stored = fixture.stored {
-            for check in try scenario(of: stored, in: timeline, nodes: fixture.settings.nodes) {
-                add(check.check, check.outcome)
-            }
             let wire = try WireCheck(stored: stored, new: fixture)
             add("wire", wire.outcome(requiresMessages: expected.behaviour.isEmpty))
             if let omissions = wire.omissions { add("messages", .skipped(omissions)) }
+            // A changed message is the likelier cause, so it comes first.
+            for check in try scenario(of: stored, in: timeline, nodes: fixture.settings.nodes) {
+                add(check.check, check.outcome)
+            }
         } else if isIndependent {
             add("views", membership.views(expected.views))
             add("formations", membership.formations(expected.formations, incompleteLogs: expected.incompleteLogs))
