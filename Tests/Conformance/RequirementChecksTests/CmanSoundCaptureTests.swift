@@ -27,8 +27,10 @@ import Testing
     /// Which of Ringbridge's own departures from the requirements a part of a capture shows depends on where it is cut.
     private static func excused(in name: String) -> Set<String> {
         guard name.contains("bridge") else { return known[name] ?? [] }
-        // A bridge that takes over has a counter of its own, and the demo's timers are short.
-        return Set(known.filter { $0.key.contains("bridge") }.values.joined()).union(["CMAN-2.4-1", "CMAN-5.4-6"])
+        // A bridge that takes over has a counter of its own, its pings overlap, and the demo's timers are short.
+        return Set(known.filter { $0.key.contains("bridge") }.values.joined()).union([
+            "CMAN-2.4-1", "CMAN-2.4-2", "CMAN-5.4-6",
+        ])
     }
 
     private func unexpected(_ capture: CmanFrames, _ name: String) -> [String] {

@@ -321,7 +321,9 @@ extension CmanCluster {
         let requirement: CmanRequirement = owner == nil ? .ack : .ackDestination
         guard checkNumber(number, of: sender, requirement, message, from: peer), message.hasOneClock, sender.id != 0
         else { return }
-        if let newer = link.sequence, (1..<CmanNumbered.window).contains(newer.lead(over: number)), isSure(sender) {
+        if let newer = link.sequence, (1..<CmanNumbered.window).contains(newer.lead(over: number)),
+            isSure(sender) || verdicts.gaps == 0
+        {
             return require(
                 false,
                 .newestAck,
@@ -556,7 +558,7 @@ extension CmanCluster {
 
 extension CmanMessageKind {
     /// Whether it always answers a reliable message of its target.
-    fileprivate var isReply: Bool {
+    var isReply: Bool {
         switch self {
         case .startAck, .viewAck, .listenResp, .joinReply, .joinStopReply, .leaveReply, .leaveStopReply: true
         default: false

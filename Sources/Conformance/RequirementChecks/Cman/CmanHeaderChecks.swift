@@ -229,7 +229,9 @@ extension CmanCluster {
         case .member:
             // A daemon answers a non-member in this way (docs/protocol/cman-membership.md#b12).
             if kind == .listenResp, header.targetID == 0, !peer.life.services.knowsRequester { return }
-            if header.targetID == 0, !isMulticast, !isGroup(destination), mayHaveDropped(destination, peer) { return }
+            // A retransmission goes to the group even then.
+            let isDirect = !isGroup(destination) || !message.isOriginal
+            if header.targetID == 0, !isMulticast, isDirect, mayHaveDropped(destination, peer) { return }
             require(
                 header.targetID != 0 && message.targetID != message.sourceID && !isMulticast,
                 form.requirement,
@@ -261,9 +263,9 @@ extension CmanCluster {
 
     /// A node that `peer` has declared dead has no id any more, and is answered at its address.
     private func mayHaveDropped(_ address: IPAddress, _ peer: CmanPeer) -> Bool {
-        guard let settled = peer.life.role.settled, let other = self.peer(at: address) else { return true }
+        guard let settled = peer.life.role.settled else { return true }
         return !settled.isSure || troubles > 0 || settled.mark.gaps != verdicts.gaps
-            || peer.life.role.roster?.contains(other.id) != true
+            || !isGroup(address) && peer.life.role.roster?.contains(self.peer(at: address)?.id ?? 0) != true
     }
 
     private func mayAnswerFormerMember(_ message: CmanSent) -> Bool {

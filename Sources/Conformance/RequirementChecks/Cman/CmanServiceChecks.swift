@@ -103,7 +103,8 @@ extension CmanCluster {
     func noteRequestReceived(_ ack: CmanSent, by peer: CmanPeer, from requester: CmanPeer) {
         guard let request = requester.life.services.requests.last, request.sequence == ack.header.acknowledgement,
             peer.life.services.debts.count < Self.mostRequests, isMember(peer, beside: requester),
-            // The reply can come before the ACK.
+            // The reply can come before the ACK, and this can be the ACK of a duplicate.
+            peer.life.latestKind?.isReply != true || ack.time - peer.numberedAt > CmanTiming.farewell,
             requester.life.current?.expectsReply == false, requester.life.current?.copies == 1,
             peer.life.heartbeat.beat?.mark.run == peer.run, peer.life.services.repliedTo != request.sequence,
             request.kind == .listenReq || peer.life.services.usesServiceManager
