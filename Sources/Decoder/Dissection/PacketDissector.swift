@@ -127,7 +127,6 @@ public struct PacketDissector {
         _ outcome: TotemDissector.Outcome,
         into result: Dissection
     ) {
-        if result.interest.contains(.payloads) { result.payloads.add(otherDatagram: payload) }
         if cman.dissect(payload, into: result) { return }
         if case .encrypted(let suspicion) = outcome, totem.describe(suspicion, into: result) { return }
         result.detail.append(result.content.length)

@@ -16,8 +16,6 @@ package struct PacketPayloads: Sendable {
 
     package private(set) var messages: [Message] = []
     private var bytes: [UInt8] = []
-    /// A datagram that is not Totem's, as far as it was captured. The dissector may have been unable to read it.
-    package private(set) var otherDatagram: [UInt8] = []
     /// The datagram as its daemon would send it without a key; empty unless a key has opened it.
     private(set) var plaintext: [UInt8] = []
     /// How many more bytes a truncated datagram had, with the cipher's padding.
@@ -34,11 +32,6 @@ package struct PacketPayloads: Sendable {
     /// Calls `body` with one of `messages`, without its group header.
     package func withBytes(of message: Message, _ body: (UnsafeRawBufferPointer) -> Void) {
         bytes.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[message.range])) }
-    }
-
-    @inline(never)
-    mutating func add(otherDatagram datagram: UnsafeRawBufferPointer) {
-        otherDatagram.append(contentsOf: datagram)
     }
 
     @inline(never)
@@ -81,7 +74,6 @@ package struct PacketPayloads: Sendable {
 
     mutating func removeAll() {
         if !plaintext.isEmpty { plaintext.removeAll(keepingCapacity: true) }
-        if !otherDatagram.isEmpty { otherDatagram.removeAll(keepingCapacity: true) }
         guard !bytes.isEmpty else { return }
         messages.removeAll(keepingCapacity: true)
         bytes.removeAll(keepingCapacity: true)

@@ -27,7 +27,7 @@ struct CmanChecks {
             for cluster in clusters where cluster.port == destination.port { cluster.verdicts.missed += 1 }
             return
         }
-        packet.payloads.otherDatagram.withUnsafeBytes { bytes in
+        packet.layers.withBytes(of: .datagram) { bytes in
             var message = CmanSent(packet, bytes, from: source, to: destination)
             let isRecognised = packet.dialect.map { $0 != .cman2a && $0 != .cman2b } ?? false
             guard let peer = sender(of: message, isRecognised: isRecognised) else { return }
