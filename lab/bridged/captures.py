@@ -11,6 +11,9 @@ from lab.bridged.judge.evidence import Evidence
 from lab.figures import report_figures
 from lab.harness import BUILD, run
 
+_DEPARTURES = {f"CMAN-{number}" for number in ("1.2-1", "1.3-1", "2.2-2", "2.2-3", "2.4-4", "2.4-7", "3.2-1", "4.15-1")}
+"""Ringbridge's members break these on purpose (docs/internals/bridge-design.md#departures-from-the-requirements)."""
+
 
 def _mistakes(directory: Path, evidence: Evidence) -> list[str]:
     program = os.environ.get("RINGBRIDGE") or str(BUILD / "ringbridge")
@@ -32,12 +35,14 @@ def _violations(program: str, capture: list[str]) -> list[str]:
     """The protocol requirements that any sender has broken, the bridge's proxies among them."""
     result = run([program, "decode", "-z", "requirements,json", *capture])
     lines = [json.loads(line) for line in result.text.splitlines()]
-    found = [
+    violations = [line for line in lines if line["type"] == "violation"]
+    if result.code and not violations:
+        return [f"the check of the requirements exits with {result.code}"]
+    return [
         f"{line.get('node', line.get('address'))} breaks {line['requirement']} in frame {line['frame']}: {line['text']}"
-        for line in lines
-        if line["type"] == "violation"
+        for line in violations
+        if line["requirement"] not in _DEPARTURES
     ]
-    return found or ([f"the check of the requirements exits with {result.code}"] if result.code else [])
 
 
 def main() -> int:
