@@ -73,6 +73,7 @@ class Administrator:
         words += ["--order", ",".join(f"node{number}" for number in plan.order)] if plan.order else []
         words += ["--failback"] * plan.failback
         words += ["--accept", "follow"] * plan.layout.promotable
+        words += ["--without-data", "stateful"] * (plan.layout.promotable and plan.no_hooks)
         for number in site.nodes if plan.new_addresses else ():
             words += ["--address", f"node{number}={plan.layout.address(number, plan.networks - 1)}"]
         return words

@@ -34,6 +34,13 @@ def _replica_faults(name: str, layout: Layout) -> dict[str, Plan]:
     }
 
 
+def _asynchronous(application: Workload) -> dict[str, Plan]:
+    """The link of the upgraded replica hangs once the driver has seen it in sync, and before the switchover."""
+    plan = Plan(replace(TWO, knet=True, application=application))
+    hanging = Fault(Mishap.STALE_REPLICA, "in", "after-node")
+    return {application.value: plan, f"{application}-broken": replace(plan, faults=(hanging,))}
+
+
 CASES = {
     "relay": Plan(THREE),
     "runbook": Plan(THREE, runbook=True),
@@ -89,6 +96,9 @@ CASES = {
     "galera": Plan(GALERA),
     "galera-rolling": Plan(_on_knet(GALERA)),
     **_replica_faults("galera", GALERA),
+    **_asynchronous(Workload.REDIS),
+    **_asynchronous(Workload.MYSQL),
+    **_asynchronous(Workload.MARIADB),
     "hana": _modelled(Workload.HANA),
     "hana-manual": _modelled(Workload.HANA_MANUAL),
     "ascs-ers": _modelled(Workload.ENQUEUE),

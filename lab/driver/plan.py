@@ -11,6 +11,9 @@ class Workload(StrEnum):
 
     PGSQL = "pgsql"
     GALERA = "galera"
+    REDIS = "redis"
+    MYSQL = "mysql"
+    MARIADB = "mariadb"
     # The others are modelled.
     HANA = "hana"
     HANA_MANUAL = "hana-manual"

@@ -23,7 +23,7 @@ TASKS = {
 OPPOSITE = {"promote": "demote", "demote": "promote"}
 ENQUEUE_REPLICA = "ers"
 """With ENSA1 it exits once ASCS has taken its table. No simulation can foresee that restart."""
-SINGLE_PRIMARY_RESOURCES = ("pgsqld", "pgsql", "stateful", "hana", "hadr", "group", "ascs")
+SINGLE_PRIMARY_RESOURCES = ("pgsqld", "pgsql", "stateful", "hana", "hadr", "group", "ascs", "cache", "mysql", "mariadb")
 
 Deed = tuple[str, str, int]
 """A task, a resource and a node."""

@@ -7,8 +7,8 @@ from lab.judge.evidence import Event, Evidence, Finding, Kind
 
 CONFIGURATION, KEY = "etc/corosync/corosync.conf", "etc/corosync/authkey"
 PACEMAKERS_OWN = ("dc-version", "cluster-infrastructure", "cluster-name", "have-watchdog", "last-lrm-refresh")
-AGENTS_OWN = ("master-pgsqld", "pgsql-data-status")
-"""The agents of PostgreSQL keep these as permanent node attributes."""
+AGENTS_OWN = ("master-pgsqld", "pgsql-data-status", "cache_REPL_INFO", "mysql_REPL_INFO", "mariadb_REPL_INFO")
+"""The databases' agents keep these as permanent node attributes, or as cluster properties."""
 DATABASE_SOCKET = "tmp/.s.PGSQL."
 """The socket and its lock file come and go with PostgreSQL."""
 SETS = ("instance_attributes", "meta_attributes", "cluster_property_set")

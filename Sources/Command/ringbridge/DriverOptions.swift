@@ -93,12 +93,21 @@ struct AnswerOptions: ParsableArguments {
     @Flag(help: "From cman: state that every node has a backup, so that none is archived before it is erased.")
     var backupExists = false
 
-    var isEmpty: Bool { oldProgramsMayOpenData == nil && !backupExists }
+    @Option(
+        help: ArgumentHelp(
+            "State that a promotable resource keeps no data, so that its switchover needs no proof; repeatable.",
+            valueName: "resource"
+        )
+    )
+    var withoutData: [String] = []
+
+    var isEmpty: Bool { withoutData.isEmpty && oldProgramsMayOpenData == nil && !backupExists }
 
     func applied(to stored: PlanAnswers) -> PlanAnswers {
         var answers = stored
         if let oldProgramsMayOpenData { answers.oldProgramsMayOpenData = oldProgramsMayOpenData == .yes }
         if backupExists { answers.backupExists = true }
+        answers.resourcesWithoutData = Set(stored.resourcesWithoutData + withoutData).sorted()
         return answers
     }
 }

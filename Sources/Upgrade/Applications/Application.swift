@@ -77,7 +77,7 @@ extension Application {
 
 /// The applications, by their names in plan.json.
 package enum ApplicationKind: String, Codable, Sendable, CaseIterable {
-    case pgsqlms, pgsql, drbd, galera, db2
+    case pgsqlms, pgsql, drbd, galera, db2, redis, mysql, mariadb
     case sapHANA = "sap-hana"
     case sapEnqueue = "sap-enqueue"
     case sqlServer = "sql-server"
@@ -96,6 +96,9 @@ package enum ApplicationKind: String, Codable, Sendable, CaseIterable {
         case .drbd: DRBD()
         case .galera: Galera()
         case .db2: Db2()
+        case .redis: Redis()
+        case .mysql: MySQL(agent: .mysql)
+        case .mariadb: MySQL(agent: .mariadb)
         case .sapHANA: SAPHANA()
         case .sapEnqueue: SAPEnqueue()
         case .sqlServer: SQLServer()

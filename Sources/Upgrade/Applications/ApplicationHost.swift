@@ -68,6 +68,8 @@ package struct ApplicationAnswer: Codable, Sendable, Equatable {
     package var commitQuorum: CommitQuorum?
     /// The last commit that the primary replayed before its promotion, in seconds since 1970.
     package var lastReplayedCommit: Double?
+    /// The primary's present position, if it cannot speak for its replicas. Each is then asked with this `goal`.
+    package var position: LogPosition?
 
     package init(_ states: [String: SyncState]) { self.states = states }
 
@@ -106,6 +108,11 @@ public enum ApplicationOutput {
             _ = try? kind.application.risks(to: service, ofAbsence: 1800, on: host)
             _ = try? kind.application.staleDatabases(of: service, on: host)
             _ = try? kind.application.manualStep(for: service, on: host)
+            if let position = (try? kind.application.ask(about: service, on: host))?.position {
+                var replica = service
+                replica.goal = position
+                _ = try? kind.application.ask(about: replica, on: host)
+            }
             return (try? kind.application.ask(about: service, on: host))?.states["node2"] == .inSync
         }
     }

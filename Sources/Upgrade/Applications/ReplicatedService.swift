@@ -27,6 +27,8 @@ package struct ReplicatedService: Codable, Sendable, Equatable {
     package var properties: [String: String] = [:]
     /// The ids of its location constraints.
     package var constraints: [String] = []
+    /// In a question to a replica, the position that was just read from the primary.
+    package var goal: LogPosition?
 
     package init(_ kind: ApplicationKind, resource: String, topLevel: String) {
         self.kind = kind
@@ -119,6 +121,7 @@ package struct ServiceBaseline: Codable, Sendable, Equatable {
     }
 
     package var nodes: [String] { copies.map(\.node) }
+    package var canBeQueried: Bool { !isInBundle && kind.application.respondents != .nobody }
 
     /// Nil if there are several, so that none has to switch over.
     package var primary: String? {

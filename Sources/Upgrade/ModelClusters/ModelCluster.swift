@@ -293,7 +293,7 @@ package final class ModelCluster: UpgradeSite {
         case .probeResources:
             return .probes(["database": ProbeResult(monitor: ProbeResult.notRunning, validation: ProbeResult.success)])
         case .readServices: return .services(services)
-        case .askApplication: return .answer(ApplicationAnswer(replication?.states(at: now) ?? [:]))
+        case .askApplication(let question): return .answer(replication?.answer(to: question, at: now) ?? .init([:]))
         case .readNeededPackages, .readStaleDatabases: return .lists([:])
         case .readFilesSetAside: return .paths([])
         case .readRisks: return .findings([])

@@ -47,6 +47,15 @@ package struct ModelReplication {
         return states
     }
 
+    /// The primary of Redis or MySQL knows only its own position.
+    func answer(to question: ReplicatedService, at now: Double) -> ApplicationAnswer {
+        var answer = ApplicationAnswer(states(at: now))
+        guard [.redis, .mysql, .mariadb].contains(question.kind), question.goal == nil else { return answer }
+        answer.states = answer.states.filter { question.primaries.contains($0.key) }
+        answer.position = LogPosition(history: "model", offset: [])
+        return answer
+    }
+
     func manualStep(on node: String) -> ManualStep? {
         locked.contains(node) ? ManualStep("it is locked", command: ["unlock", "the database"]) : nil
     }

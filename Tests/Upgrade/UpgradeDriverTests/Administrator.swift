@@ -17,6 +17,7 @@ struct Administrator {
     init(_ method: UpgradePlan.Method = .relay, size: UInt32 = 3, replicating kind: ApplicationKind? = nil) {
         cluster = ModelCluster(size: size)
         cluster.replication = kind.map(ModelReplication.init)
+        if kind == .other { cluster.hooks.insert(.healthy) }
         plan = cluster.plan(method)
         if kind != nil { _ = plan.reorder(in: cluster.survey(plan), chosen: []) }
     }

@@ -26,6 +26,7 @@ import Testing
         .application: (forward, "healthy-in-rollback asks the same hook"),
         .applicationInRollback: (backward, "the hook's complaint may be the reason for a rollback, so it has a waiver"),
         .replicas: (pacemaker, "rgmanager has no promotion scores, and replication asks DRBD itself"),
+        .switchover: (pacemaker, "rgmanager has no promotable resources"),
         .servicesRun: ([.fromCman], "cluster-healthy includes it under Pacemaker, and a rollback may be the remedy"),
         .storage: ([.upgrade], "a full disk may be the reason for a rollback, and prepared covers a new system"),
         .tags: ([.fromCman], "rgmanager sets the tag itself when a service returns"),

@@ -28,7 +28,9 @@ import UpgradeModel
 
         /// After a switchover, a node has nothing left for some of the other checks to object to.
         func exercises(_ check: Check) -> Bool {
-            self != .switchover
+            // With a hook `healthy`, it has nothing to object to. `SwitchoverProofTests` has this check.
+            guard check != .switchover else { return false }
+            return self != .switchover
                 || [.replication, .replicas, .primaryRuns, .replicaCanStart, .switchedOver].contains(check)
         }
 
@@ -141,7 +143,7 @@ import UpgradeModel
         ]
         #expect(
             Set(Check.all).subtracting(covered).subtracting(ofCman) == [
-                .disconnected, .caughtUp, .lostNode, .follow, .alone, .ports, .bundlePromotion,
+                .disconnected, .caughtUp, .lostNode, .follow, .alone, .ports, .bundlePromotion, .switchover,
             ]
         )
     }

@@ -1,6 +1,7 @@
 """The replicated applications that the driver's clusters can have instead of PostgreSQL under PAF."""
 
 from lab.driver.applications.application import Application
+from lab.driver.applications.asynchronous import MariaDb, MySql, Redis
 from lab.driver.applications.enqueue import Enqueue
 from lab.driver.applications.galera import Galera
 from lab.driver.applications.hana import Hana, ManualHana
@@ -11,6 +12,9 @@ from lab.driver.plan import Layout, Workload
 CLASSES: dict[Workload, type[Application]] = {
     Workload.PGSQL: Pgsql,
     Workload.GALERA: Galera,
+    Workload.REDIS: Redis,
+    Workload.MYSQL: MySql,
+    Workload.MARIADB: MariaDb,
     Workload.HANA: Hana,
     Workload.HANA_MANUAL: ManualHana,
     Workload.ENQUEUE: Enqueue,

@@ -110,7 +110,7 @@ class Administrator:
         order = ",".join(f"node{number}" for number in self._harm.order)
         method = "--patch" if self._harm.layout.knet else "--method relay --no-reboot --seeds 0"
         if "<bundle" in self._harm.update.resource:
-            method += " --accept bundle-promotion"
+            method += " --accept bundle-promotion --without-data store"
         self.call(f"plan --ssh root@node1 {method} --hooks /root/hooks --order {order} --output {name}")
 
     def _apply(self, plan: str) -> None:

@@ -29,6 +29,7 @@ WITHOUT_TOOLS = {
     "relays-bypassed": "the agent reads the relay's socket",
     "relays-reopened": "the agent reads the relay's socket",
     "ring-address": "the agent resolves the names",
+    "switchover": "the plan and the hooks' files decide it, and `replicas` closes the gate if the CIB cannot be read",
     "wire": "the agent captures the packets",
 }
 """The checks whose result no tool of a node decides."""

@@ -21,7 +21,8 @@ struct Galera: Application {
             return ApplicationAnswer([host.node: .notInSync("its server has not been started")])
         }
         let arguments = [service.resource] + parameterNames.map { service.parameters[$0] ?? "" }
-        let lines = try host.lines(of: "mysql", ["sh", "-c", EmbeddedFiles.ask_galera_sh, "sh"] + arguments)
+        let script = EmbeddedFiles.mysql_password_sh + "\n" + EmbeddedFiles.ask_galera_sh
+        let lines = try host.lines(of: "mysql", ["sh", "-c", script, "sh"] + arguments)
         func value(_ name: String) throws -> Substring {
             guard let line = lines.first(where: { $0.hasPrefix("\(name)\t") }) else {
                 throw QueryFailure.unreadable("mysql")

@@ -2,10 +2,6 @@
 struct PostgreSQL {
     /// One WAL segment. A busy primary is always a little ahead, and sends the rest when it shuts down.
     private static let lagLimit: Int64 = 16 << 20
-    /// For how many seconds a standby may need to replay a position, and for how many it may make no progress.
-    private static let replayLimit = 20.0
-    private static let stallLimit = 3.0
-    private static let pollInterval = 0.25
     /// Version 10 renamed the functions and columns.
     private static let firstVersionWithLSN = 100_000
     private static let firstWithCollationVersion = 150_000
@@ -64,22 +60,15 @@ struct PostgreSQL {
         let position = try select("\(names.difference)(\(names.current), '0/0')", columns: 1, on: host)
         guard let goal = position.first.flatMap({ UInt64($0[0]) }) else { throw QueryFailure.unreadable("psql") }
         let query = "\(names.difference)(\(names.replayed), '0/0'), lower(application_name) FROM pg_stat_replication"
-        var behind: [String: UInt64] = [:]
-        var lastProgress = 0.0
-        for waited in stride(from: 0, to: Self.replayLimit, by: Self.pollInterval) {
+        return try Replay.laggards(sleep: sleep) {
             let rows = try select(query, columns: 2, on: host)
-            let earlier = behind
+            var lags: [String: String] = [:]
             for node in nodes {
                 let replayed = rows.filter { $0[1] == node.lowercased() }.compactMap { UInt64($0[0]) }.max() ?? 0
-                behind[node] = replayed < goal ? goal - replayed : nil
+                if replayed < goal { lags[node] = "\(goal - replayed) bytes behind" }
             }
-            if behind != earlier { lastProgress = waited }
-            guard !behind.isEmpty, waited - lastProgress < Self.stallLimit else {
-                return behind.mapValues { .notInSync("it has stopped replaying, \($0) bytes behind") }
-            }
-            sleep(Self.pollInterval)
+            return lags
         }
-        return behind.mapValues { _ in .catchingUp("its replay is more than \(Int(Self.replayLimit)) s behind") }
     }
 
     /// A server that does not record the version of a collation leaves every database with a locale in doubt.

@@ -6,7 +6,7 @@ struct UnknownAgent: Application {
 
     func manages(agentType: String) -> Bool { false }
 
-    /// With `wait_last_known_master`, the agent `redis` sets no score while the former primary is away.
+    /// An agent may set no score while the former primary is away.
     func promotionCommand(for resource: String, on node: String) -> [String]? {
         attributeCommand("master-\(resource)", "1", on: node, isPermanent: false)
     }

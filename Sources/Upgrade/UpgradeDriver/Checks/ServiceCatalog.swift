@@ -3,7 +3,7 @@ extension Check {
     static let ofServices: [Check] = [
         .takeover, .resourcesMoved, .servicesRun, .servicesSurvive, .servicesHome, .ports, .application,
         .applicationInStandby, .applicationInRollback, .serving, .replication, .replicas, .primaryRuns, .caughtUp,
-        .follow, .switchedOver, .replicaCanStart, .bundlePromotion,
+        .follow, .switchover, .switchedOver, .replicaCanStart, .bundlePromotion,
     ]
 
     /// A node that is locked out runs nothing, and the application cannot recover until it is upgraded.
@@ -131,6 +131,14 @@ extension Check {
         remedy: "Move the primary to an unchanged node",
         risk: "Can destroy the unchanged replica, and with it the rollback."
     ) { $0.snapshot.endangeredCopies() }
+
+    package static let switchover = Check(
+        "switchover",
+        requires: "a hook or you have verified the replicas that Ringbridge cannot query",
+        remedy: "Verify that the replicas are in sync",
+        risk: "Can lose writes: a primary moves on your word alone. It covers only the next switchover of that run.",
+        phase: .probe
+    ) { $0.hasNothingToHandOver ? [] : try $0.unprovenSwitchovers() }
 
     static let switchedOver = Check(
         "switched-over",

@@ -68,7 +68,7 @@ package struct Waiver: Codable, Sendable, Hashable {
     package var text: String { check.name + (finding.map { ":\($0)" } ?? "") }
     package var option: String { "--accept \(Shell.word(text))" }
     /// Such a waiver cannot be given in advance, and is used up at once.
-    package var speaksOfPast: Bool { [.fsck, .lostNode].contains(check) }
+    package var speaksOfPast: Bool { [.fsck, .lostNode, .switchover].contains(check) }
 }
 
 /// All that the administrator has accepted.

@@ -236,6 +236,7 @@ package final class Driver {
         if [.switchover, .standby, .stop].contains(entry.step), let node = entry.node {
             availability.beginGap(of: node, at: entry.time)
         }
+        if entry.state == .done, entry.step.endsConfirmation { _ = options.accepted.take(.switchover) }
         if entry.step == .stop, let node = entry.node { fencingProofs.forget(node) }
         if entry.step == .withdraw, let node = entry.suspects?.first { availability.beginGap(of: node, at: entry.time) }
         if entry.step == .recover, let node = progress.nodeInStandby { availability.endGaps(of: node, at: entry.time) }

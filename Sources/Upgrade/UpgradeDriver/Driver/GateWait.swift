@@ -156,6 +156,7 @@ struct GateWait {
             throw driver.method.pointOfNoReturn(at: node, on: snapshot)
         }
         if findings.allSatisfy({ $0.isOf(.manualStep) }) { throw DriverOutcome.needsOperator(findings) }
+        if findings.allSatisfy({ $0.waiver?.check == .switchover }) { throw DriverOutcome.needsConfirmation(findings) }
         if findings.allSatisfy(\.isCatchingUp), !timer.noteResynchronisation(at: site.now, limit: syncTimeout) {
             var outcome = driver.failure(at: gate.name, gate.node, findings, on: snapshot)
             outcome.remedy = "The replica needs more than --sync-timeout. Repeat the command to keep waiting."

@@ -44,7 +44,9 @@ extension GateEvaluation {
                 for: \.asAnswer
             ) {
                 switch answer.result {
-                case .success(var value):
+                case .success(let own):
+                    let staying = service.copies.map(\.node).filter { $0 != leavingNode }
+                    var value = site.completing(own, about: service, from: staying.filter(snapshot.plan.order.contains))
                     commits[service.resource] = CommitTimes(
                         lastOfPredecessor: value.lastReplayedCommit,
                         possibleSince: value.commitQuorum?.age.map { site.now - max($0, 0) }
@@ -118,7 +120,7 @@ extension GateEvaluation {
         }
     }
 
-    private func liveServices() throws(DriverFinding) -> [ReplicatedService] {
+    func liveServices() throws(DriverFinding) -> [ReplicatedService] {
         if let services { return services }
         guard let dc = snapshot.dc else { throw snapshot.noDC }
         let live = try site.ask(.readServices, on: dc.name, for: \.asServices)

@@ -155,7 +155,7 @@ extension ClusterSnapshot {
     /// Promotion scores do not show that a copy has the writes that it has just missed.
     func unverifiableCopies() -> [DriverFinding] {
         guard let visit = progress.visit, visit.hasStarted(.standby), let node = plan[visit.node] else { return [] }
-        let unverifiable = plan.singlePrimaries(for: node).filter { $0.kind.application.respondents == .nobody }
+        let unverifiable = plan.singlePrimaries(for: node).filter(plan.needsOutsideProof)
         return unverifiable.filter { !primaries(of: $0.resource).contains(node.name) }.map { service in
             let text =
                 "Ringbridge cannot tell whether its copy of \(service.resource) has caught up"

@@ -11,6 +11,8 @@ package protocol UpgradeSite {
     var isPauseRequested: Bool { get }
     /// It does not change during a run: a hook that goes missing fails.
     var hooks: Set<Hook> { get }
+    /// Whether there is a hook `healthy`, and it tests more than the node's system.
+    var hookTestsApplication: Bool { get }
 
     /// Seconds since 1970 as the administrator's time.
     func clock(_ time: Double) -> String
@@ -101,6 +103,8 @@ extension Array {
 extension UpgradeSite {
     /// After so many seconds of waiting for a silent node, the other nodes' reports are too old.
     private static var surveyDelayLimit: Double { 5 }
+
+    package var hookTestsApplication: Bool { hooks.contains(.healthy) }
 
     package func newToken() -> String { (0..<32).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined() }
 

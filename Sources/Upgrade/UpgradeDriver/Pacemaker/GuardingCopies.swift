@@ -77,7 +77,8 @@ extension PacemakerMethod {
         guard inCIB == .inSync || options.accepted.contains(.replicas) else { return false }
         if service.application.respondents != .nobody {
             let respondent = service.application.respondents == .primary ? primaries[0] : copy.node
-            if let answer = try? site.ask(.askApplication(service), on: respondent, for: \.asAnswer) {
+            if let own = try? site.ask(.askApplication(service), on: respondent, for: \.asAnswer) {
+                let answer = site.completing(own, about: service, from: [copy.node])
                 // A replica that applies its log late on purpose is never in sync.
                 return answer.states[copy.node] == .inSync || isVouchedFor && options.accepted.contains(.replication)
             }

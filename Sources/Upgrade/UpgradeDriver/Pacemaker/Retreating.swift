@@ -92,6 +92,8 @@ extension PacemakerMethod {
         do {
             while try beginRetreat(from: withdraw()) {}
         } catch let outcome as DriverOutcome {
+            // The run that brings the administrator's confirmation continues the retreat.
+            guard outcome.reason != .application else { throw outcome }
             let failedStep = driver.currentStep
             try endRetreat()
             driver.currentStep = failedStep

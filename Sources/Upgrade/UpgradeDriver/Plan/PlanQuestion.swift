@@ -27,6 +27,8 @@ package struct PlanAnswers: Codable, Sendable, Equatable {
     /// Nil if nobody has been asked, which permits nothing.
     package var oldProgramsMayOpenData: Bool?
     package var backupExists = false
+    /// The promotable resources that keep no data, so that their switchover needs no proof.
+    package var resourcesWithoutData: [String] = []
 
     package init() {}
 

@@ -16,7 +16,9 @@ struct MoveGates {
         if side == .new { checks += consent(to: node, mayBeLast: mayBeLast) + (cman?.tags ?? [.storage]) }
         checks += replicas(without: node)
         if cman == nil, plan.isManaged(node) { checks.append(.takeover) }
-        return checks + fencing(without: node) + hook + (side == .new ? records(of: node) : [])
+        checks += fencing(without: node) + hook + (side == .new ? records(of: node) : [])
+        // The administrator is asked last, when nothing else would hold the switchover up.
+        return checks + (cman == nil && plan.isManaged(node) ? [.switchover] : [])
     }
 
     /// The part of that which protects the data, for a later step that a run may resume with.

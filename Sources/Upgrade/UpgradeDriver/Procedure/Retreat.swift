@@ -94,7 +94,7 @@ extension Procedure {
     private func withdrawing(_ node: UpgradePlan.Node) -> [Step] {
         let failed = visit(node, .upgrade)
         let bans = failed.bans(avoiding: Array(progress.updated))
-        let gates = [gate(sparing: node)]
+        let gates = [gate(sparing: node, and: [.switchover])]
         let switchover = Step(
             .switchover,
             "switch back from \(node.name)",

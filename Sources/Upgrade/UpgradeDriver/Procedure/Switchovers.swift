@@ -149,7 +149,7 @@ extension Procedure {
         }
         let bans = plan.replicated.flatMap(plan.failbackBans)
         let preferences = plan.failbackPreferences
-        let gate = clusterGate(.leave, [.clusterHealthy, .replication, .replicas])
+        let gate = clusterGate(.leave, [.clusterHealthy, .replication, .replicas, .switchover])
         // The primaries go first, because the resources that are colocated with them follow.
         var primaries = Step(
             .switchover,

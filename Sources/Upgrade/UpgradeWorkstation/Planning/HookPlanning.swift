@@ -13,7 +13,7 @@ extension Planner {
         plan.healthyKnowsStandby = plan.shippedHooks.contains(.healthy) || Self.knowsStandby(plan.hooks)
         site.learn(plan)
         guard let system = plan.system else { return }
-        if plan.hasPacemaker, !plan.method.leavesCman, found.contains(.healthy), !found.contains(.serving),
+        if plan.hasPacemaker, !plan.method.leavesCman, site.hookTestsApplication, !found.contains(.serving),
             !plan.healthyKnowsStandby
         {
             let summary =

@@ -27,24 +27,30 @@ extension Planner {
     func checkReplicas() {
         recordDRBD()
         refuseUnpairedEnqueueServers()
-        let names = plan.replicated.map(\.resource) + plan.drbd.keys.sorted()
-        guard !names.isEmpty else { return }
+        checkStatementsOnData()
+        guard !plan.replicated.isEmpty || !plan.drbd.isEmpty else { return }
         progress("asking the applications")
         let lagging = driver.replicaFindings()
         // This replaces what `check` has found in the CIB alone.
         findings.removeAll { $0.section == .replicas }
         findings += lagging.map { Finding($0.isCatchingUp ? .warning : .critical, about: "replicas", $0.text) }
-        if lagging.isEmpty, !request.accepted.contains(.replicas) {
+        let names = plan.replicated.filter(\.canBeQueried).map(\.resource) + plan.drbd.keys.sorted()
+        if lagging.isEmpty, !names.isEmpty, !request.accepted.contains(.replicas) {
             findings.append(.ok("no replica of \(Phrase.commaList(names)) is known to be behind", about: "replicas"))
         }
         checkAbsence()
         findings += plan.findingsOnTrial + plan.findingsOnBundles
-        let hasOwnHook = plan.hookNames.contains(.healthy)
-        for service in plan.replicated {
-            guard let blindSpot = service.kind.application.blindSpot else { continue }
-            let summary = "for \(service.resource), Ringbridge cannot verify \(blindSpot)"
-            let remedy = hasOwnHook ? "make sure that your healthy hook does" : "write a healthy hook that does"
-            findings.append(Finding(hasOwnHook ? .notice : .warning, about: "replicas", summary, remedy: remedy))
+        findings += plan.findingsOnProof(hasHook: site.hookTestsApplication)
+    }
+
+    private func checkStatementsOnData() {
+        let promotable = cib?.replicatedServices.map(\.resource) ?? []
+        for name in plan.answers.resourcesWithoutData where !promotable.contains(name) {
+            fail(
+                "options",
+                "--without-data \(name) names no promotable resource",
+                remedy: "give the id of its primitive"
+            )
         }
     }
 

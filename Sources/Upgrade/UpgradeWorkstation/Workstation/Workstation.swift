@@ -24,6 +24,7 @@ package final class Workstation: UpgradeSite {
     private let settings: SSHSession.Settings
     private let owner: AgentProtocol.Owner
     package private(set) var hooks: Set<Hook> = []
+    package private(set) var hookTestsApplication = false
     private var hookRunner: Hooks
     private let listener: (DriverEvent) -> Void
     private var silenceListener: SilenceListener?
@@ -72,6 +73,8 @@ package final class Workstation: UpgradeSite {
             try? PlannedClusterConf(directory.content(of: $0.clusterConf), nodes: plan.nodes)
         }
         hooks = Set(Hooks.expected(by: plan))
+        let healthy = plan.directory(of: .healthy).map { "\($0)/\(Hook.healthy.rawValue)" }
+        hookTestsApplication = hooks.contains(.healthy) && healthy.map(HealthHook.testsApplication) == true
         hookRunner = Hooks(plan: plan, planDirectory: directory.path)
     }
 
