@@ -10,6 +10,8 @@ package protocol Application: Sendable {
     var answersQuickly: Bool { get }
     /// Whether the agent would promote any replica that is in sync.
     var promotesAnyReplica: Bool { get }
+    /// Whether the driver gives the successor its promotion score, because the agent gives a replica none.
+    var needsAppointedSuccessor: Bool { get }
     /// The part that Ringbridge cannot verify, and a `healthy` hook should.
     var blindSpot: String? { get }
     /// The resource parameters that it reads. None of them may be a secret.
@@ -49,6 +51,7 @@ extension Application {
     package var switchover: Switchover { .standby }
     package var answersQuickly: Bool { false }
     package var promotesAnyReplica: Bool { false }
+    package var needsAppointedSuccessor: Bool { false }
     package var blindSpot: String? { nil }
     package var parameterNames: [String] { [] }
 

@@ -72,6 +72,17 @@ import Testing
         #expect(try apply(admin, confirming: [confirmation]).outcome == .finished)
     }
 
+    @Test(arguments: queried) func onlyAReplicaOfMariaDBGetsItsScoreFromTheDriver(_ kind: ApplicationKind) throws {
+        let admin = administrator(kind)
+        var appointed: [String] = []
+        admin.cluster.interceptor = { node, request, reply in
+            if "\(request)".contains("makePromotable") { appointed.append(node) }
+            return reply
+        }
+        try admin.apply()
+        #expect(appointed == (kind == .mariadb ? ["node1"] : []))
+    }
+
     @Test func aFailbackNeedsItsOwnConfirmation() throws {
         var admin = administrator(.other)
         try admin.planFailback()

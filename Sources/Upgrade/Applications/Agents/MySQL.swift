@@ -14,6 +14,10 @@ struct MySQL: Application {
         agent == .mysql ? .unknown : .cannotFollow(reason: "its agent needs the former primary to stop")
     }
 
+    /// Its election waits for a monitor, and never begins on Pacemaker 3.0.0 under a DC with 2.1.5, where a deleted
+    /// score remains as an empty one.
+    var needsAppointedSuccessor: Bool { agent == .mariadb }
+
     func manages(agentType: String) -> Bool { agentType == agent.rawValue }
 
     /// A replica keeps its score after its replication has failed, and under `mariadb` it has none.

@@ -108,7 +108,7 @@ extension Procedure {
             "put \(node.name) into standby",
             if: .isInService(node.name),
             gates: gates,
-            actions: [.set(CIBChange(.standby(node: node.name), "on"))],
+            actions: failed.appointments(goingBack: true) + [.set(CIBChange(.standby(node: node.name), "on"))],
             completedBy: []
         )
         standby.suspects = [node.name]

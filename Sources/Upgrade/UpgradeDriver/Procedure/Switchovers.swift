@@ -52,6 +52,16 @@ extension UpgradePlan {
         }
     }
 
+    /// Gives a replica that the gate has seen in sync the score to succeed the primary on `node`, if its agent does not.
+    /// `candidates` are in the order of preference.
+    func appointment(of service: ServiceBaseline, from node: String, among candidates: [String]) -> [Action] {
+        guard service.kind.application.needsAppointedSuccessor,
+            let successor = candidates.first(where: { $0 != node && service.nodes.contains($0) })
+        else { return [] }
+        let change = NodeChange.makePromotable(resource: service.resource, service.kind, node: successor)
+        return [.when(.isPrimary([service.resource], on: node), .send(change, to: .nodes([successor])))]
+    }
+
     /// The plain resources that `--failback` returns.
     var failbackPreferences: [(resource: String, node: String, change: CIBChange)] {
         (homes ?? []).filter { !$0.isClone }.map {
@@ -103,6 +113,14 @@ extension VisitProcedure {
         }
     }
 
+    /// Precedes the node's standby. An upgrade moves the primaries to the first nodes of the order, and a way back to the
+    /// last.
+    func appointments(goingBack: Bool) -> [Action] {
+        let away = progress.withdrawn.union(progress.retreatingFrom + [progress.absentNode].compactMap(\.self))
+        let candidates = (goingBack ? plan.order.reversed() : plan.order).filter { !away.contains($0) }
+        return plan.switchable(on: node).flatMap { plan.appointment(of: $0, from: node.name, among: candidates) }
+    }
+
     var switchover: [Step] {
         let resources = Set(bans.compactMap(\.condition?.resource)).sorted()
         guard !resources.isEmpty else { return [] }
@@ -150,13 +168,20 @@ extension Procedure {
         let bans = plan.replicated.flatMap(plan.failbackBans)
         let preferences = plan.failbackPreferences
         let gate = clusterGate(.leave, [.clusterHealthy, .replication, .replicas, .switchover])
+        let appointments = plan.replicated.flatMap { service in
+            service.nodes.flatMap {
+                plan.appointment(of: service, from: $0, among: [service.primary].compactMap(\.self))
+            }
+        }
         // The primaries go first, because the resources that are colocated with them follow.
         var primaries = Step(
             .switchover,
             "return the primaries to their nodes",
             if: .primaryIsAway,
             gates: [gate],
-            actions: bans.map(\.action) + [.wait(clusterGate(.failback, [.clusterHealthy, .switchedOver]))]
+            actions: appointments + bans.map(\.action) + [
+                .wait(clusterGate(.failback, [.clusterHealthy, .switchedOver]))
+            ]
         )
         var release = Step(
             .unban,

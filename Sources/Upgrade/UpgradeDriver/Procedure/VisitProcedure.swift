@@ -96,7 +96,8 @@ struct VisitProcedure {
             }
             steps += switchover + trial
             let standby = Action.set(CIBChange(.standby(node: node.name), "on"))
-            steps.append(Step(.standby, if: .isMember, gates: [leaveGate()], actions: [standby]))
+            let actions = appointments(goingBack: purpose == .rollback) + [standby]
+            steps.append(Step(.standby, if: .isMember, gates: [leaveGate()], actions: actions))
             steps += unbanning
         }
         if let first = node.disconnection.first {
