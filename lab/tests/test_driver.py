@@ -359,7 +359,9 @@ class PlanTests(unittest.TestCase):
     def test_every_application_is_drawn_with_and_without_faults_under_both_methods(self):
         plans = [draw(seed, False) for seed in range(3000)]
         drawn = {(plan.layout.application, plan.method, bool(plan.faults)) for plan in plans}
-        self.assertLessEqual(set(itertools.product(Workload, ("relay", "rolling"), (False, True))), drawn)
+        # These have named cases only, because their faults need a node that runs.
+        workloads = set(Workload) - {Workload.REDIS, Workload.MYSQL, Workload.MARIADB}
+        self.assertLessEqual(set(itertools.product(workloads, ("relay", "rolling"), (False, True))), drawn)
         self.assertAlmostEqual(sum(not plan.faults for plan in plans) / len(plans), 0.4, delta=0.05)
 
     def test_a_tree_keeps_links_and_modes(self):
