@@ -35,10 +35,6 @@ import TotemSecurity
         "restarts-and-kill": ["SVC-7.3-2"],
         // Two hosts have the same node id, which a part of the capture need not show.
         "duplicate-id": ["TOTEM-4.5-1"], "stranger-aborts-node": ["TOTEM-4.2-1"],
-        // False alarms once a fifth of the frames are dropped.
-        "kernel-dies": ["TOTEM-6.3-1"], "closed-cman-port": ["TOTEM-6.3-1"], "knet-handover": ["TOTEM-6.3-1"],
-        "votes-after-cut": ["TOTEM-6.3-1"], "cman2-02a34df25-dirty-qdisk": ["TOTEM-1.1-1"],
-        "wt-f5586a7-loss10": ["TOTEM-1.1-1"], "wt-f5586a7-services": ["TOTEM-1.1-1"],
     ]
 
     private func stem(_ name: String) -> String { name.components(separatedBy: ".pcap")[0] }

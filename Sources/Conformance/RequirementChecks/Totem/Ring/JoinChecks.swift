@@ -34,7 +34,10 @@ struct JoinChecks {
         judgeConsensus(join, processors, of: node)
         node.joinCopies.note(in: cluster)
         var latest = Node.Join(time: now.time, ringSequence: join.ring.sequence, processors: processors, failed: failed)
-        latest.copies = max(1, node.joinCopies.counts.keys.count { $0 != node.id })
+        latest.copies = max(
+            1,
+            node.joinCopies.counts.keys.count { $0 != node.id } + (node.joinCopies.hasUnknownReceiver ? 1 : 0)
+        )
         node.join = latest
     }
 

@@ -76,7 +76,8 @@ struct McastChecks {
             origin: origin,
             generation: generation,
             envelope: packet.envelope,
-            isSound: isSound,
+            // The next token shows whether a new message has named the wrong origin.
+            isSound: isSound && (!isNew || origin == member.id),
             cluster.now
         )
         MessageStream(cluster: cluster, ring: ring).add(item, payload)

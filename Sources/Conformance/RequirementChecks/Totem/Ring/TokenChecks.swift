@@ -41,7 +41,10 @@ struct TokenChecks {
         guard !destination.isMulticastOrBroadcast else {
             return cluster.fail(.tokenDestination, of: member.id, "it sends the token to the group \(destination)")
         }
-        guard let successor = ring.successor(of: member) else { return }
+        // Without a commit token, the ids in the retransmitted tokens of openais can mislead.
+        guard let successor = ring.successor(of: member), ring.isFormedInCapture || cluster.layout != .openais080 else {
+            return
+        }
         guard let receiver = cluster.addresses.node(at: destination) else {
             return cluster.addresses.note(successor.id, at: destination, by: .destination)
         }

@@ -221,7 +221,7 @@ struct SyncChecks {
             let complaint = "it omits a step of the synchronisation that all other members take"
             return cluster.fail(requirement, of: first.haste.laggard, in: first.haste.frame, complaint)
         }
-        for (id, haste) in hasty {
+        for (id, haste) in hasty where ring.member(haste.laggard)?.services.sync.services != nil {
             cluster.fail(
                 requirement,
                 of: id,

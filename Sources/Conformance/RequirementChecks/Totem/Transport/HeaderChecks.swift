@@ -133,7 +133,8 @@ struct HeaderChecks {
     private func ring(of fields: inout TotemFields, _ named: Ring?, from sender: UInt32) -> Ring? {
         if let named, named.member(sender)?.node.ring === named { return named }
         let node = cluster.node(sender)
-        guard let own = node.ring, own !== named, cluster.now.isInOrder else {
+        let committed = fields.kind == .token ? node.commit.flatMap { cluster.ring($0.fields.ring) } : nil
+        guard let own = node.ring ?? committed, own !== named, cluster.now.isInOrder else {
             return named ?? cluster.open(fields.ring)
         }
         let complaint = "its \(fields.kind.name) names ring \(fields.ring), although it is a member of ring \(own.id)"
@@ -141,7 +142,7 @@ struct HeaderChecks {
         let requirement = isSwapped ? .byteOrder : fields.kind.requirement
         // A node changes its ring only through a join and a commit token, which the capture may lack.
         let continuesOwn =
-            fields.kind == .token && named?.isFormedInCapture != true && fields.hop > 1
+            fields.kind == .token && named?.isFormedInCapture != true && fields.hop > (node.ring == nil ? 0 : 1)
             && own.last.map { $0.hop &+ 1 == fields.hop && $0.arrival.destination == cluster.now.source } == true
         let isRecent = cluster.now.time &- node.lastHeard < Nanoseconds.second
         if continuesOwn || isSwapped || isRecent && named == nil && fields.ring.sequence <= own.id.sequence {

@@ -173,16 +173,8 @@ struct KnetChecks {
         if isAnswer, let probe = back.probe.take(), probe.size <= 1500 {
             cluster.miss(.answerProbe, .probeReply, of: path.node, in: probe.frame, "it does not answer this probe")
         }
-        // libknet gives the pings of one round the same time.
-        let candidates = back.pings.filter { $0.time == pong.time }
-        guard !candidates.isEmpty else {
-            if isAnswer { cluster.miss(.echoPing, .pong, of: path.node, "its pong does not have the time of the ping") }
-            return
-        }
-        cluster.fulfil(.echoPing, .pong, by: path.node)
-        guard candidates.contains(where: { $0.timed == pong.timed }) || pong.timed > 1 || pong.sequence == 0 else {
-            return
-        }
-        cluster.require(candidates.contains(pong), .pong, of: path.node, "its pong differs from the ping of that time")
+        if back.pings.contains(pong) { return cluster.fulfil(.echoPing, .pong, by: path.node) }
+        // The capture may lack the ping, and several pings can have the same time.
+        if isAnswer { cluster.miss(.echoPing, .pong, of: path.node, "its pong does not echo the ping") }
     }
 }
