@@ -194,6 +194,7 @@ def _commands() -> Iterator[Case]:
     yield Case("decoder/compat", compat, Part.DECODER, 1, 15)
     faults = 'python3 -m lab.compat_faults "$RINGBRIDGE" --output "$OUTPUT/runs"'
     yield Case("decoder/compat-faults", faults, Part.DECODER, 1, 15)
+    yield Case("decoder/conformance", "python3 -m lab.conformance", Part.DECODER, 1, 15, has_timers=False)
     jobs = 'python3 -m lab.ci_jobs "$RINGBRIDGE_COROSYNC" --package "$PACKAGE" --output "$OUTPUT/jobs"'
     yield Case("decoder/ci-jobs", jobs, Part.DECODER, 2, 30, (Need.RINGBRIDGE_COROSYNC,))
     fixtures = '"$RINGBRIDGE" fixtures verify'
