@@ -284,7 +284,10 @@ extension CmanCluster {
         }
         let field = message.failure?.field ?? ""
         if field.hasSuffix("family") { requirements.append(.socketAddress) }
-        if field == "addr_len" { requirements += addressLengthRequirements(message) }
+        // A JOINREQ that ends within an address has left too little room for that.
+        if field == "addr_len" || message.kind == .joinReq && field.hasSuffix("ip") {
+            requirements += addressLengthRequirements(message)
+        }
         // The command means something else on this port.
         if message.header.sourcePort != message.header.targetPort { requirements.append(.header) }
         let complaint =
