@@ -105,7 +105,7 @@ struct DecodeCommand: ParsableCommand {
         } catch {
             // Print the packets that were decoded before reporting the error.
             try? run.file?.flush()
-            try run.end()
+            try run.end(isWhole: false)
             run.file?.warnOfEncryptedPackets()
             input.reportOtherFailures()
             throw error
@@ -219,7 +219,7 @@ private struct DecodeRun {
         try output.flush()
     }
 
-    mutating func end() throws {
+    mutating func end(isWhole: Bool = true) throws {
         renderer?.end(to: &output.text)
         try crossing?.end(to: &output.text)
         for (index, table) in statistics.enumerated() {
@@ -227,7 +227,7 @@ private struct DecodeRun {
             table.append(to: &output.text)
         }
         if let (judge, form) = requirements {
-            let report = judge.finish()
+            let report = judge.finish(isWhole: isWhole)
             requirementsVerdict = report.verdict
             if !statistics.isEmpty || renderer != nil || crossing != nil { output.text.append("\n") }
             output.text.append(form == .json ? try report.jsonLines() : report.text)

@@ -30,6 +30,8 @@ public struct RequirementFinding: Sendable, Hashable {
 public struct RequirementReport: Sendable, Hashable {
     /// In the order of `RequirementID.all`.
     public let findings: [RequirementFinding]
+    /// What the capture has, but no check could look into, with the remedy.
+    public let gaps: [String]
 
     /// The earliest first, because later ones may be its consequences.
     public var violations: [Violation] { findings.flatMap(\.violations).sorted { $0.frame < $1.frame } }

@@ -2,10 +2,10 @@ import Reporting
 
 /// The output of `decode -z requirements` (docs/analysis/decoding.md#checking-the-requirements).
 extension RequirementReport {
-    /// Bad if any requirement is broken, and good if at least one other was checked.
+    /// Bad if any requirement is broken, and good if at least one was checked and every packet could be read.
     public var verdict: RequirementFinding.Verdict {
         let verdicts = Set(findings.map(\.verdict))
-        return verdicts.contains(.bad) ? .bad : verdicts.contains(.good) ? .good : .notChecked
+        return verdicts.contains(.bad) ? .bad : verdicts.contains(.good) && gaps.isEmpty ? .good : .notChecked
     }
 
     /// The violations, the requirements that were not checked, and the verdict.
@@ -21,6 +21,7 @@ extension RequirementReport {
         let named = unchecked.filter { $0.isOfKernelCman ? hasCman : hasTotem }.map(\.description)
         let absent = (hasCman ? [] : ["all of kernel cman"]) + (hasTotem ? [] : ["all of Totem"])
         if !unchecked.isEmpty { lines.append("not checked: " + (named + absent).joined(separator: ", ")) }
+        lines += gaps.map { "not checked: \($0)" }
         let word = verdict == .good ? "OK" : verdict == .bad ? "FAILED" : "NOT CHECKED"
         lines.append("\(word): \(bad.count) requirements broken, \(good.count) met, \(unchecked.count) not checked")
         return lines.map { $0 + "\n" }.joined()
@@ -57,8 +58,10 @@ private struct SummaryObject: Encodable {
     var good: [String]
     var bad: [String]
     var unchecked: [String]
+    var gaps: [String]
 
     init(_ report: RequirementReport) {
+        gaps = report.gaps
         verdict = report.verdict == .notChecked ? "not-checked" : report.verdict.rawValue
         good = report.requirements(.good).map(\.description)
         bad = report.requirements(.bad).map(\.description)

@@ -165,6 +165,18 @@ import WireFormat
         #expect(Set(violations.map(\.sender)) == [.node(3)])
     }
 
+    @Test func packetsThatCannotBeReadLeaveNoGoodVerdict() throws {
+        let folder = "\(TestSupport.folder)/corosync"
+        var capture = try JudgedFrames(path: "\(folder)/3.1.7-udpu-form.pcap.gz")
+        #expect(capture.report().verdict == .good)
+        for index in capture.frames.indices {
+            capture.frames[index].bytes = Array(capture.frames[index].bytes.prefix(96))
+        }
+        #expect(capture.report().verdict == .notChecked)
+        let locked = try JudgedFrames(path: "\(folder)/3.1.7-knet-aes256-sha256-form.pcap.gz").report()
+        #expect(locked.gaps.count { $0.contains("--key") } == 1)
+    }
+
     @Test func aCaptureWithoutAClusterIsNotChecked() throws {
         let report = try JudgedFrames(path: "\(TestSupport.folder)/../Tests/Captures/ordinary.pcap").report()
         #expect(report.verdict == .notChecked)
