@@ -28,6 +28,9 @@ struct MySQL: Application {
         agent == .mariadb ? service.copies.filter { !$0.isPrimary }.map(\.node) : []
     }
 
+    /// The agent `mariadb` turns semi-synchronous replication on, whose commits wait for a replica until they time out.
+    func commitPause(of service: ReplicatedService) -> CommitPause? { agent == .mariadb ? .whenReplicaStops : nil }
+
     func promotionCommand(for resource: String, on node: String) -> [String]? {
         UnknownAgent().promotionCommand(for: resource, on: node)
     }
