@@ -41,6 +41,8 @@ def plan(
     _write(work / "ssh", SSH.encode())
     options = ["--ssh=root@node1", f"--output={work / 'plan'}", *further]
     options += ["--accept=devices-known", "--accept=lock-tables", "--old-programs-may-open-data=yes"]
+    # The nodes run no PostgreSQL that could be asked.
+    options.append("--accept=collation")
     # A node's root is a view of this host's files, whose size must not decide the result.
     options.append("--backup-exists")
     for number, name in enumerate(cluster.nodes, 1):

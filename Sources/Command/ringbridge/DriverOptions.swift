@@ -93,6 +93,9 @@ struct AnswerOptions: ParsableArguments {
     @Flag(help: "From cman: state that every node has a backup, so that none is archived before it is erased.")
     var backupExists = false
 
+    @Flag(help: "Accept that PostgreSQL is closed until its indexes are rebuilt, if the new systems sort differently.")
+    var allowReindex = false
+
     @Option(
         help: ArgumentHelp(
             "State that a promotable resource keeps no data, so that its switchover needs no proof; repeatable.",
@@ -101,13 +104,14 @@ struct AnswerOptions: ParsableArguments {
     )
     var withoutData: [String] = []
 
-    var isEmpty: Bool { withoutData.isEmpty && oldProgramsMayOpenData == nil && !backupExists }
+    var isEmpty: Bool { withoutData.isEmpty && oldProgramsMayOpenData == nil && !backupExists && !allowReindex }
 
     func applied(to stored: PlanAnswers) -> PlanAnswers {
         var answers = stored
         if let oldProgramsMayOpenData { answers.oldProgramsMayOpenData = oldProgramsMayOpenData == .yes }
         if backupExists { answers.backupExists = true }
         answers.resourcesWithoutData = Set(stored.resourcesWithoutData + withoutData).sorted()
+        if allowReindex { answers.allowsReindex = true }
         return answers
     }
 }

@@ -255,6 +255,7 @@ package final class ModelCluster: UpgradeSite {
             return .failure(DriverFinding(.stepFailed, "the model has no cman"))
         case .probeFencing:
             return .fencing(works: update.defect != .breaksFenceAgent || !update.nodes.contains(node.name))
+        case .readCollations: return .collations(CollationReport())
         case .readListeners: return .listeners([])
         case .probePorts(let targets):
             let isOpen = service.map { !update.closesPort(on: $0) }

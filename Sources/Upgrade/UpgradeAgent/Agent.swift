@@ -90,7 +90,7 @@ package final class Agent {
             return .report(report)
         case .readFile(let path): return access(path, F_OK) == 0 ? .file(try SmallFile.read(path)) : .noSuchFile
         case .observeCman, .probeByShell, .readFacts, .readDevices, .readMySQLServers, .readListeners, .probePorts,
-            .readSample, .readProcesses:
+            .readSample, .readProcesses, .readCollations:
             throw DriverFinding(.stepFailed, "the shell answers this: report this bug")
         case .probeGroups(let request):
             return .probes(try ResourceProbes.run(request, on: envelope.node, contents: envelope.contents))

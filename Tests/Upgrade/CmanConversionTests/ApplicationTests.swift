@@ -78,9 +78,9 @@ import Testing
         #expect(sample.refusal().contains("<lvm> cannot keep its old agent"))
     }
 
-    @Test func theNewSortOrderIsLeftToTheAdministrator() throws {
+    @Test func theNewSortOrderIsLeftToTheDriver() throws {
         let conversion = try Sample.service("<postgres-8 name='p' postmaster_options='-D /d'/>").converted()
-        #expect(conversion.uncheckedTasks.contains { $0.contains("REINDEX") })
+        #expect(!conversion.uncheckedTasks.contains { $0.contains("REINDEX") })
     }
 
     @Test(arguments: [false, true]) func onlyAMoveByHandGetsItsSteps(_ isDriven: Bool) throws {

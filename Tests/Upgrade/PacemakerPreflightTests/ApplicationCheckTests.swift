@@ -107,11 +107,11 @@ import Testing
 
     @Test func postgreSQLIsWarnedOfANewVersionAndANewCollation() {
         func warnings(_ old: String, _ new: String) -> [String] {
-            SystemRelease.findings(forPostgreSQL: "db", from: old, to: new).map(\.summary)
+            (SystemRelease.findings(forPostgreSQL: "db", from: old, to: new)
+                + SystemRelease.collationFindings(forPostgreSQL: "db", from: old, to: new)).map(\.summary)
         }
         #expect(warnings("centos-7", "rhel-8").map { $0.contains("collation") } == [false, true])
-        #expect(warnings("debian-12", "debian-13").map { $0.contains("PostgreSQL 17") } == [true, false])
-        #expect(warnings("debian-12", "debian-13").last?.contains("collation version mismatch") == true)
+        #expect(warnings("debian-12", "debian-13").map { $0.contains("PostgreSQL 17") } == [true])
         #expect(warnings("sles-15.2", "sles-15.3").contains { $0.contains("collation") })
         #expect(warnings("rhel-9.2", "rhel-9.6").isEmpty && warnings("rhel-9.2", "gentoo-2").count == 1)
     }

@@ -143,7 +143,7 @@ import UpgradeModel
         ]
         #expect(
             Set(Check.all).subtracting(covered).subtracting(ofCman) == [
-                .disconnected, .caughtUp, .lostNode, .follow, .alone, .ports, .bundlePromotion, .switchover,
+                .disconnected, .caughtUp, .lostNode, .follow, .alone, .ports, .bundlePromotion, .switchover, .collation,
             ]
         )
     }

@@ -105,7 +105,8 @@ mkdir /srv/files/html
 echo '<html>The shop is open.</html>' > /srv/files/html/index.html
 chown postgres:postgres /var/lib/pgsql
 su - postgres -c '{PROGRAMS}/initdb --no-sync --locale=en_US.utf8 --wal-segsize=1 --auth=trust {DATA}'
-su - postgres -c 'pg_ctl start -D {DATA} && psql -c "create table orders (id int primary key)" && pg_ctl stop -D {DATA}'
+su - postgres -c 'pg_ctl start -D {DATA} && psql -c "create table orders (id int primary key)" &&
+    psql -c "create index on orders ((id::text))" && pg_ctl stop -D {DATA}'
 echo 'host all postgres samenet trust' >> {DATA}/pg_hba.conf
 cat >> {DATA}/postgresql.conf << END
 {LISTEN_ADDRESSES}

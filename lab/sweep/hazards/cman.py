@@ -76,6 +76,7 @@ OF_DATA = [
         a.stuck("node2", "convert-data"),
         "node2: Pacemaker: start shop",
     ),
+    Hazard("collation/handover", "conversion handover", a.node("node2", sort_order="new"), STOP),
     Hazard("converted-data/newer-mysql", "mysql rollback", a.node("node2", package="7.0"), RESTART),
     Hazard("stack-stopped/cman", "script first/remove-node", a.active("node2", "cman"), ERASURE),
     Hazard("stack-stopped/last-cman", "script last/stop", a.active("node1", "cman"), ERASURE),

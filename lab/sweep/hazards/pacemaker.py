@@ -46,6 +46,7 @@ OF_DATA = [
         a.written("node2", "/var/lib/pgsql/tmp/PGSQL.lock"),
         ONLINE,
     ),
+    Hazard("collation/replica", "paf first/start-pacemaker", a.node("node2", sort_order="new"), ONLINE),
     Hazard("lockspaces-released/mounted", "rolling first/standby", a.node("node2", has_locks=True), STOP),
     Hazard(
         "stack-stopped/restarted",

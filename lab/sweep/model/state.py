@@ -51,6 +51,7 @@ class Node:
     has_firewall_open: bool = True
     reaches_switch: bool = True
     package: str = "1.0"
+    sort_order: str = "old"
 
     @property
     def number(self) -> int:

@@ -1,5 +1,6 @@
 """systemd, firewalld, the packages, the agents, and the hooks that replace a node's system."""
 
+import json
 import os
 import re
 
@@ -121,6 +122,8 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
             return Reply(f"{PROCESSES[name]}\n") if name in PROCESSES and node.has_process(name) else Reply(status=1)
         case ["python3", *_, "test_start.launch", _]:
             return Reply(TEST_START.format("passed"))
+        case ["python3", *arguments] if "postgres_indexes" in arguments:
+            return _collations(node, any(each.startswith("directory=") for each in arguments))
         # The daemon of the check at boot would outlive the mock node.
         case ["python3", *_, "detach" | "hear"]:
             pass
@@ -131,6 +134,14 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
         case _:
             return None
     return DONE
+
+
+def _collations(node: Node, has_server: bool) -> Reply:
+    login = {"user": "postgres", "psql": "psql", "host": "/tmp", "port": "5432"}
+    database = {"name": "orders", "collations": ["libc:en_US"], "files": [1], "limit": -1, "sessions": 0}
+    databases = [database | {"login": login, "version": [15]}] * has_server
+    report = {"hasServer": has_server, "databases": databases, "orders": {"libc:en_US": node.sort_order}}
+    return Reply(f"{json.dumps(report | {'program': '', 'glibc': [2, 36]})}\nringbridge-answer yes\n")
 
 
 def _properties(node: Node, unit: str) -> str:

@@ -196,7 +196,7 @@ struct AgentTranslation {
         )
         // Every system with cman has an older glibc, and every one with corosync 3 this or a later one.
         note(
-            .task,
+            .manualStep,
             "glibc 2.28 has changed the sort order, which corrupts text indexes; "
                 + "unless the databases have the collation C, stop their clients before the handover, "
                 + "and run REINDEX before you start them again"

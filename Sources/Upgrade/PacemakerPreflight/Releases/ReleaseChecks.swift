@@ -23,12 +23,12 @@ extension SystemRelease {
     /// The effect of an upgrade from release `old` to `new` on PostgreSQL's physical replicas.
     package static func findings(forPostgreSQL resource: String, from old: String, to new: String) -> [Finding] {
         guard let before = SystemRelease(named: old), let after = SystemRelease(named: new) else {
-            let summary = "it is unknown whether \(new) changes PostgreSQL's major version or glibc's collation"
+            let summary = "it is unknown whether \(new) changes PostgreSQL's major version"
             return [
                 .warn(
                     nil,
                     "\(summary) under \(resource)",
-                    remedy: "compare them; see \(Documentation.path("docs/upgrade/applications.md"))"
+                    remedy: "compare it; see \(Documentation.path("docs/upgrade/applications.md"))"
                 )
             ]
         }
@@ -41,19 +41,18 @@ extension SystemRelease {
         {
             findings.append(.warn(nil, "\(new) may lack the PostgreSQL version of \(resource)", remedy: keepPostgreSQL))
         }
-        if before.hasNewCollation != after.hasNewCollation {
-            let summary =
-                "\(new) has glibc's new collation, which corrupts the text indexes on a replica of \(resource)"
-            let remedy =
-                "unless its databases use the C or an ICU collation, send no query to an upgraded replica, "
-                + "and REINDEX before clients use the new primary; "
-                + "see \(Documentation.path("docs/upgrade/applications.md"))"
-            findings.append(.warn(nil, summary, remedy: remedy))
-        } else if before.glibc != after.glibc {
-            let summary = "\(new) has another glibc, so \(resource) may report a collation version mismatch"
-            let remedy = "allow time for a REINDEX after the switchover; the databases are listed at the end"
-            findings.append(.warn(nil, summary, remedy: remedy))
-        }
         return findings
+    }
+
+    /// For `check`, which asks no database.
+    static func collationFindings(forPostgreSQL resource: String, from old: String, to new: String) -> [Finding] {
+        guard let before = SystemRelease(named: old),
+            SystemRelease(named: new)?.sortsDifferently(fromGlibc: before.glibc) == true
+        else { return [] }
+        let summary = "\(new) has glibc's new collation, which invalidates the text indexes of \(resource)"
+        let remedy =
+            "`ringbridge upgrade plan` names the databases that need downtime for a rebuild; "
+            + "see \(Documentation.path("docs/upgrade/applications.md#the-sort-order"))"
+        return [.warn(nil, summary, remedy: remedy)]
     }
 }

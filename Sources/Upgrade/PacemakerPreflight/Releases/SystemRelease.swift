@@ -104,7 +104,14 @@ package struct SystemRelease: Sendable, Equatable {
     /// Version 2.1 has added non-critical resources, and the role Promoted.
     package var precedesPacemaker21: Bool { ["1.1", "2.0"].contains(pacemaker) }
 
-    var hasNewCollation: Bool { !glibc.precedes(Self.firstWithNewCollation) }
+    package static func hasOldCollation(glibc: [Int]) -> Bool {
+        !glibc.isEmpty && glibc.precedes(firstWithNewCollation)
+    }
+
+    /// Whether it is known to sort text differently from a system with that version.
+    package func sortsDifferently(fromGlibc other: [Int]) -> Bool {
+        !other.isEmpty && Self.hasOldCollation(glibc: other) != Self.hasOldCollation(glibc: glibc)
+    }
 
     /// The major version of corosync that every release with this Pacemaker has; nil if they differ.
     package static func corosync(withPacemaker version: PacemakerVersion) -> Int? {

@@ -63,6 +63,7 @@ package struct TargetChecks {
     private func replicas(on name: String) -> [Finding] {
         cib.replicatedServices.filter { [.pgsqlms, .pgsql].contains($0.kind) }.flatMap {
             SystemRelease.findings(forPostgreSQL: $0.resource, from: cib.runningRelease ?? "", to: name)
+                + SystemRelease.collationFindings(forPostgreSQL: $0.resource, from: cib.runningRelease ?? "", to: name)
         }.map { $0.about(Self.subject) }
     }
 

@@ -3,7 +3,7 @@ extension Check {
     static let ofServices: [Check] = [
         .takeover, .resourcesMoved, .servicesRun, .servicesSurvive, .servicesHome, .ports, .application,
         .applicationInStandby, .applicationInRollback, .serving, .replication, .replicas, .primaryRuns, .caughtUp,
-        .follow, .switchover, .switchedOver, .replicaCanStart, .bundlePromotion,
+        .follow, .switchover, .switchedOver, .replicaCanStart, .bundlePromotion, .collation,
     ]
 
     /// A node that is locked out runs nothing, and the application cannot recover until it is upgraded.

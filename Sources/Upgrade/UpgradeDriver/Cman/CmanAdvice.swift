@@ -127,7 +127,7 @@ extension CmanMethod: MethodAdvice {
     }
 
     var remainingTasks: [String] {
-        cman.services.flatMap(\.databaseTasks) + unprovenPlacements.map { "\($0) Test a move there." }
+        cman.services.flatMap { $0.databaseTasks(in: plan) } + unprovenPlacements.map { "\($0) Test a move there." }
             + state.tasksAfterWaivedDisks + tasksAfterBridge + tasksAfterRecords + tasksAfterArchives
     }
 

@@ -108,6 +108,7 @@ struct CmanVisit {
         // Until corosync runs, the administrator can still reboot the node without harm.
         var starts: [Check] = state.journal.released.isEmpty ? [] : [.testStartBeforeJoin]
         if state.journal.released.contains(where: state.hasStorage) { starts.insert(.disksReadyToJoin, at: 0) }
+        if !state.journal.released.isEmpty { starts += state.plan.forPostgres(.collation(on: .new)) }
         let harmless = gate(.corosync, [.systemOfItsSide, .newSideHealthy] + starts + [.fitToJoin] + fencing)
         var steps =
             state.provingDisks(as: .proveNode, for: node) + [Step(.startCorosync, gates: [harmless], actions: start)]

@@ -18,9 +18,11 @@ extension Driver {
             try refuseDuringRollback()
             try method.resume()
             while let phase = method.nextPhase {
+                try awaitRebuild()
                 if let hold = try hold(before: phase, after: progress.upgraded.count - upgradedBefore) { return hold }
                 try method.run(phase)
             }
+            try awaitRebuild()
             try method.verify()
             guard let remedy = method.requestToFinish else { return try conclude(.upgrade) }
             let subject = plan.nodes.count == 1 ? "\(plan.order[0]) is" : "All \(plan.nodes.count) nodes are"
@@ -37,6 +39,7 @@ extension Driver {
                 if let circumstance = method.circumstance(in: nil) { remedy += "\n\(circumstance)" }
                 return DriverOutcome(.unusable, "The upgrade is not complete.", remedy: remedy)
             }
+            try awaitRebuild()
             try method.prepareConclusion(restarts: restarts)
             return try conclude(.upgrade)
         }

@@ -5,7 +5,11 @@ extension Driver {
         if let refusal = method.refusal(ofRollback: name) { return refusal }
         return try drive {
             try method.beginRollback(of: name)
-            while let phase = try method.rollbackPhase(of: name) { try method.run(phase) }
+            while let phase = try method.rollbackPhase(of: name) {
+                try method.run(phase)
+                try awaitRebuild()
+            }
+            try awaitRebuild()
             try method.verifyRollback()
             guard let name else { return try conclude(.rollback) }
             let summary = "\(name) is rolled back to its state before the upgrade."

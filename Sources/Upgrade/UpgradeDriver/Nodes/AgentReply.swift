@@ -39,6 +39,7 @@ package enum AgentReply: Codable, Sendable {
     case probes([String: ProbeResult])
     case answers([String: ProbeAnswer])
     case facts(ServiceFacts)
+    case collations(CollationReport)
     case testStart(TestStart.Result)
     case faults([String])
     case devices(DeviceReport)
@@ -75,6 +76,7 @@ package enum AgentReply: Codable, Sendable {
     var asProbes: [String: ProbeResult]? { if case .probes(let value) = self { value } else { nil } }
     package var asAnswers: [String: ProbeAnswer]? { if case .answers(let value) = self { value } else { nil } }
     package var asFacts: ServiceFacts? { if case .facts(let value) = self { value } else { nil } }
+    package var asCollations: CollationReport? { if case .collations(let value) = self { value } else { nil } }
     package var asDevices: DeviceReport? { if case .devices(let value) = self { value } else { nil } }
     var asProcesses: ProcessList? { if case .processes(let value) = self { value } else { nil } }
     package var asListeners: [Listener]? { if case .listeners(let value) = self { value } else { nil } }

@@ -26,13 +26,14 @@ package enum NodeQuery: Codable, Sendable {
     case readFile(path: String)
     case readCIB
     case readCatalog
-    /// The node's shell answers these nine, without the agent. The probes are those of `CmanPlan.Service`.
+    /// The node's shell answers these ten, without the agent. The probes are those of `CmanPlan.Service`.
     case observeCman
     case probeByShell([String: ShellProbe])
     case readFacts(ServiceStorage)
     case readDevices(DeviceQuery)
     case readProcesses(ProcessQuery)
     case readMySQLServers
+    case readCollations(CollationQuery)
     case readListeners(mounts: [String])
     case probePorts([PortTarget])
     case readSample(StorageSample)

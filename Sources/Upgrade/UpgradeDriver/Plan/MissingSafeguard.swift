@@ -1,6 +1,6 @@
 /// Something that the release which wrote a plan did not measure, and that cannot be measured afterwards.
 package enum MissingSafeguard: String, Codable, Sendable {
-    case redundancy, ports, storage, records, votes, drbd
+    case redundancy, ports, storage, records, votes, drbd, collation
     case hookNames = "hook-names"
     case hostSettings = "host-settings"
     case neededPackages = "needed-packages"
@@ -19,6 +19,9 @@ package enum MissingSafeguard: String, Codable, Sendable {
         case .storage: "no kernel is asked about the services' disks. To gain that, roll back and plan again"
         case .records: "the services' local files and accounts are not copied. To gain that, roll back and plan again"
         case .lockTables: "no lock table protects GFS2. To gain that, roll back and plan again"
+        case .collation:
+            "PostgreSQL's sort order is not compared. Plan again, or keep its clients out from its move to a new glibc "
+                + "until you have run REINDEX"
         case .votes: "the votes are not shifted, and services can stop if the bridge fails"
         }
     }

@@ -1,12 +1,13 @@
 /// What only the administrator can know. `plan` asks it once.
 package enum PlanQuestion: Sendable {
-    case oldPrograms, backup
+    case oldPrograms, backup, reindex
 
     /// How a script answers it.
     package var remedy: String {
         switch self {
         case .oldPrograms: "pass --old-programs-may-open-data yes, or no"
         case .backup: "pass --backup-exists, add a hook snapshot, or make room for the plan's directory"
+        case .reindex: "pass --allow-reindex, or first give those indexes the collation C"
         }
     }
 }
@@ -27,6 +28,7 @@ package struct PlanAnswers: Codable, Sendable, Equatable {
     /// Nil if nobody has been asked, which permits nothing.
     package var oldProgramsMayOpenData: Bool?
     package var backupExists = false
+    package var allowsReindex: Bool?
     /// The promotable resources that keep no data, so that their switchover needs no proof.
     package var resourcesWithoutData: [String] = []
 
@@ -37,7 +39,8 @@ package struct PlanAnswers: Codable, Sendable, Equatable {
         switch question {
         case .oldPrograms: oldProgramsMayOpenData = answer
         case .backup: backupExists = answer
+        case .reindex: allowsReindex = answer
         }
-        return answer || question != .backup
+        return answer || question == .oldPrograms
     }
 }

@@ -191,6 +191,8 @@ package struct UpgradePlan: Codable, Sendable {
     package var isDraft = false
     /// Where clients reach the services.
     package var addresses: [ServiceAddress] = []
+    /// Nil if the cluster has no PostgreSQL.
+    package var postgres: [PostgresService]?
     package var missingSafeguards: [MissingSafeguard] = []
 
     package init(id: String, method: Method) {

@@ -39,7 +39,9 @@ struct MoveGates {
         checks += replicas(of: index)
         checks += side == .new ? [.fitToTakeOver, .placeable, .newSideFences] : [.rgmanagerRuns, .agreesWithRgmanager]
         checks += cman.oneOwner + (cman.hasStorage(index) ? [.devicesKnown, .noCopies(on: side)] : []) + hook
-        return checks + (side == .new ? cman.recorded + cman.prepared : [])
+        if side == .new { checks += cman.recorded + cman.prepared }
+        // It comes last, so that nobody closes a database for a handover that another check refuses.
+        return checks + plan.forPostgres(.collation(on: side))
     }
 
     /// What of that can still be asked once they have stopped, or have failed.

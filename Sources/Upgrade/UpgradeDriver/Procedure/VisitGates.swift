@@ -45,9 +45,9 @@ extension VisitProcedure {
         return gate(.pointOfNoReturn, checks, if: .isLastOldMember, duration: .trial)
     }
 
-    var absenceGate: GateDefinition { gate(.stop, [.stackStopped]) }
+    var absenceGate: GateDefinition { gate(.stop, [.stackStopped] + plan.forPostgres(.rebuilt)) }
 
-    var erasureGate: GateDefinition { gate(.stop, [.stackStopped] + moveGates.canErase) }
+    var erasureGate: GateDefinition { gate(.stop, [.stackStopped] + moveGates.canErase + plan.forPostgres(.rebuilt)) }
 
     var corosyncGate: GateDefinition {
         let mayBeReinstalled = node.kind == .cluster && plan.system != nil && [.upgrade, .rollback].contains(purpose)
@@ -66,7 +66,7 @@ extension VisitProcedure {
 
     var onlineGate: GateDefinition {
         let mayNeedOperator = plan.switchable(on: node).contains(where: \.mayNeedOperator)
-        let copies = staleCopyChecks + (purpose == .rollback ? fragileCopyChecks : [])
+        let copies = staleCopyChecks + (purpose == .rollback ? fragileCopyChecks : []) + plan.forPostgres(.collation)
         return gate(.online, [.joinedPacemaker] + copies + (mayNeedOperator ? [.replicaCanStart] : []))
     }
 

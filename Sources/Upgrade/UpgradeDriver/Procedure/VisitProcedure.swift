@@ -61,6 +61,7 @@ struct VisitProcedure {
         // The lost node must not win a fence race when it returns.
         let delays = plan.fenceDelays.map { Action.restore($0.setting) }
         let takeover = promotionOfStaleCopies + [.restore(.standby(node: node.name))] + delays
+        let fit: [Check] = [.joinedPacemaker, .replicaCanStart] + plan.forPostgres(.collation)
         let steps = [
             Step(.stage, if: .stackNeedsStart, gates: [system], actions: configuration.map(send)),
             Step(.startCorosync, if: .stackNeedsStart, actions: [send(.start([.corosync]))]),
@@ -70,7 +71,7 @@ struct VisitProcedure {
                 gates: [gate(.online, [.alone, .joinedPacemaker])],
                 actions: [send(fencing)]
             ),
-            Step(.takeOver, gates: [gate(.online, [.joinedPacemaker, .replicaCanStart])], actions: takeover),
+            Step(.takeOver, gates: [gate(.online, fit)], actions: takeover),
             Step(.recover, gates: [gate(.recover, [.servicesRun] + ports, duration: .settle)]),
         ]
         return assigned(steps.map(repeated))

@@ -106,7 +106,9 @@ extension DriverOutcome {
     static func needsOperator(_ findings: [DriverFinding]) -> DriverOutcome {
         let commands = findings.map { Command(node: $0.node ?? "", command: $0.command ?? "") }
         let lines = commands.flatMap { ["As root on \($0.node):", "    \($0.command)"] } + ["Then repeat the command."]
-        let summary = "A replica stays stopped until you have prepared it:"
+        let isAboutIndexes = findings.allSatisfy { $0.check == .collation }
+        let summary =
+            isAboutIndexes ? "PostgreSQL's indexes are at risk:" : "A replica stays stopped until you have prepared it:"
         var outcome = held(.application, summary, node: findings.first?.node, remedy: lines.joined(separator: "\n"))
         outcome.seen = findings
         outcome.commands = commands

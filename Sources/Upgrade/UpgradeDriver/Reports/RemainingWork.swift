@@ -25,7 +25,7 @@ extension PacemakerMethod {
             return before != now
         }
         guard hasNewGlibc, plan.hasPacemaker else { return [] }
-        let doubt = "Check whether the new glibc calls for a REINDEX in PostgreSQL"
+        let doubt = "Check whether PostgreSQL reports a collation version mismatch"
         guard let instances = driver.surveyCluster().instances else { return ["\(doubt). Pacemaker has not answered."] }
         let byNode = Dictionary(grouping: instances.filter(\.isService), by: \.node)
         return progress.upgraded.sorted().flatMap { node -> [String] in
@@ -33,9 +33,13 @@ extension PacemakerMethod {
             do throws(DriverFinding) {
                 let stale = try site.ask(.readStaleDatabases(resources: resources), on: node, for: \.asLists)
                 return stale.filter { !$0.value.isEmpty }.sorted { $0.key < $1.key }.map { resource, databases in
-                    "Reindex these databases of \(resource) on \(node) now, because the new glibc may sort text "
-                        + "differently: \(Phrase.list(databases)). In each, run `REINDEX DATABASE name`, and from "
-                        + "PostgreSQL 15 on `ALTER DATABASE name REFRESH COLLATION VERSION`."
+                    let refresh = "from PostgreSQL 15 on, run `ALTER DATABASE name REFRESH COLLATION VERSION` in each"
+                    guard plan.postgres?.contains(where: { $0.name == resource }) == true else {
+                        return "Reindex these databases of \(resource) on \(node) now, because the new glibc may sort "
+                            + "text differently: \(Phrase.list(databases)). Then, \(refresh)."
+                    }
+                    return "These databases of \(resource) on \(node) were created under another glibc: "
+                        + "\(Phrase.list(databases)). To end the warning about that, \(refresh)."
                 }
             } catch { return ["\(doubt). The query has failed (\(error.sentence))."] }
         }
@@ -78,8 +82,11 @@ extension PacemakerMethod {
 
 extension CmanPlan.Service {
     /// What its databases need on the new systems.
-    var databaseTasks: [String] {
-        let directories = (facts?.databases ?? []).filter { $0.kind == .postgresql }.map(\.directory.path)
+    func databaseTasks(in plan: UpgradePlan) -> [String] {
+        let isCompared = plan.postgres?.contains { $0.name == name } == true
+        let directories = (facts?.databases ?? []).filter { $0.kind == .postgresql && !isCompared }.map(
+            \.directory.path
+        )
         var tasks = directories.map {
             "Reindex the PostgreSQL databases of \(name) in \($0) now, because the new glibc sorts text differently. "
                 + "Skip those that have the collation C, or were rebuilt during or after the handover."

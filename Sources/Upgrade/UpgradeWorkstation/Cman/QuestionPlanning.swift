@@ -1,16 +1,23 @@
 import Reporting
 import UpgradeDriver
 
-/// The questions of `plan`. They come last, so that nobody answers them for a plan that fails.
-extension CmanPlanner {
-    func askQuestions() throws {
-        let questions = try [questionAboutOldPrograms, questionAboutBackup()].compactMap(\.self)
+extension Planner {
+    func ask(_ questions: [OpenQuestion]) {
         guard !questions.isEmpty else { return }
         let answers = request.dialogue?(questions) ?? questions.map { _ in nil }
         for (open, answer) in zip(questions, answers) {
-            if let answer, planner.plan.answers.give(answer, to: open.question) { continue }
-            planner.fail("question", open.text, remedy: open.question.remedy)
+            if let answer, plan.answers.give(answer, to: open.question) { continue }
+            fail("question", open.text, remedy: open.question.remedy)
         }
+    }
+}
+
+/// The questions of `plan`. They come last, so that nobody answers them for a plan that fails.
+extension CmanPlanner {
+    func askQuestions() throws {
+        let reindexing = try checkCollations()
+        guard !planner.hasFailed else { return }
+        planner.ask(try [questionAboutOldPrograms, questionAboutBackup(), reindexing].compactMap(\.self))
     }
 
     private var questionAboutOldPrograms: OpenQuestion? {

@@ -14,6 +14,7 @@ struct ShellAgent: Sendable {
         case devices(DeviceQuery)
         case processes(ProcessQuery)
         case mysqlServers
+        case collations(CollationQuery)
         case listeners(mounts: [String])
         case ports([PortTarget])
         case sample(StorageSample)
@@ -28,6 +29,7 @@ struct ShellAgent: Sendable {
             case .query(.readDevices(let query)): self = .devices(query)
             case .query(.readProcesses(let query)): self = .processes(query)
             case .query(.readMySQLServers): self = .mysqlServers
+            case .query(.readCollations(let query)): self = .collations(query)
             case .query(.readListeners(let mounts)): self = .listeners(mounts: mounts)
             case .query(.probePorts(let targets)): self = .ports(targets)
             case .query(.readSample(let query)): self = .sample(query)
@@ -63,6 +65,7 @@ struct ShellAgent: Sendable {
             case .devices(let query): return .init(.devices(try devices(query)), log: log)
             case .processes(let query): return .init(.processes(try shell.processes(query)), log: log)
             case .mysqlServers: return .init(.text(try shell.ask([MySQLServers.query])[0].output), log: log)
+            case .collations(let query): return .init(.collations(try shell.collations(query)), log: log)
             case .listeners(let mounts): return .init(.listeners(try shell.listeners(mounts: mounts)), log: log)
             case .ports(let targets): return .init(.rounds(try shell.probe(targets, from: node)), log: log)
             case .sample(let query): return .init(.text(try sample(query)), log: log)

@@ -24,6 +24,7 @@ extension Planner {
         checkReplicas()
         try measureResourcePorts()
         simulateSteps()
+        try checkCollations()
     }
 
     /// One file is written for all nodes, which would lose what sets one of them apart.

@@ -66,6 +66,7 @@ enum PlanMigration {
         var missing: [(MissingSafeguard, Bool)] = [
             (.hookNames, plan["hooks"] != nil && plan["hookNames"] == nil),
             (.ports, hasPacemaker && plan["addresses"] == nil),
+            (.collation, (plan["system"] ?? plan["migration"]) != nil && plan.mentionsPostgres),
         ]
         if let cman = plan["migration"] {
             let handovers = cman["handovers"]?.children ?? []
@@ -90,6 +91,15 @@ enum PlanMigration {
 }
 
 extension JSONTree {
+    /// As an agent, a package, a program on a port or a data directory.
+    fileprivate var mentionsPostgres: Bool {
+        switch self {
+        case .text(let text): text.contains(/pgsql|postgres|postmaster/)
+        case .object(let members) where members.keys.map(JSONTree.text).contains(where: \.mentionsPostgres): true
+        default: children.contains(where: \.mentionsPostgres)
+        }
+    }
+
     fileprivate mutating func fill(_ keys: [String], with value: JSONTree) {
         for key in keys where self[key] == nil { self[key] = value }
     }

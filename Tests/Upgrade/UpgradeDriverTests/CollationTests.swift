@@ -1,0 +1,197 @@
+import Applications
+import CmanTools
+import Reporting
+import Testing
+import UpgradeModel
+
+@testable import ModelClusters
+@testable import UpgradeDriver
+
+/// A database that notes each moment at which a client could write under another order than that of its indexes.
+private final class SortedDatabase {
+    private static let collation = "libc:en_US.UTF-8"
+
+    var newOrder = "new"
+    var hasIndexes = true
+    var limit = 20
+    var sessions = 0
+    var isAnswering = true
+    var holds: [String] = []
+    private(set) var built = "old"
+    private(set) var isCorrupt = false
+    private var file: UInt32 = 1
+
+    func report(isNew: Bool, hasServer: Bool) -> CollationReport {
+        var report = CollationReport()
+        report.orders[Self.collation] = isNew ? newOrder : "old"
+        report.hasServer = hasServer
+        guard hasServer, hasIndexes else { return report }
+        let login = IndexedDatabase.Login(user: "postgres", psql: "psql", host: "/tmp", port: "5432")
+        report.databases = [
+            IndexedDatabase(
+                name: "shop",
+                collations: [Self.collation],
+                files: [file],
+                limit: limit,
+                sessions: sessions,
+                login: login,
+                version: [15]
+            )
+        ]
+        return report
+    }
+
+    func reply(to request: AgentRequest, isNew: Bool) -> AgentReply? {
+        guard case .query(.readCollations(let query)) = request else { return nil }
+        guard isAnswering || !isNew else { return .failure(DriverFinding(.stepFailed, "python is broken")) }
+        return .collations(report(isNew: isNew, hasServer: !query.directories.isEmpty))
+    }
+
+    func serve(onNewSystem isNew: Bool?) {
+        guard let isNew, hasIndexes, limit != 0 || sessions > 0 else { return }
+        if built != (isNew ? newOrder : "old") { isCorrupt = true }
+    }
+
+    /// Repeats `command`, and does what it asks for the database in between.
+    func attend(isOnNewSystem: () -> Bool?, _ command: () throws -> DriverOutcome) throws -> DriverOutcome {
+        var outcome = try command()
+        for _ in 0..<10 where outcome.outcome == .held {
+            if let text = outcome.commands?.first?.command, outcome.seen.first?.check == .collation {
+                holds.append(text.contains("REINDEX") ? "rebuild" : "close")
+                (limit, sessions) = (0, 0)
+                if text.contains("REINDEX"), text.contains("LIMIT 20"), let isNew = isOnNewSystem() {
+                    (built, file, limit) = (isNew ? newOrder : "old", file + 1, 20)
+                }
+            }
+            outcome = try command()
+        }
+        return outcome
+    }
+}
+
+@Suite struct CollationTests {
+    private let database = SortedDatabase()
+
+    private func record(of name: String) -> CollationRecord {
+        var record = CollationRecord()
+        record.note(database.report(isNew: false, hasServer: true), of: name)
+        return record
+    }
+
+    private func prepared(_ admin: Administrator) -> (Administrator, isOnNewSystem: () -> Bool?) {
+        var admin = admin
+        let (cluster, database) = (admin.cluster, self.database)
+        func isNew(_ name: String?) -> Bool? { name.map { cluster.update.nodes.contains($0) } }
+        admin.plan.postgres = [PostgresService("database", in: ["/data"], on: admin.plan.order)]
+        cluster.store(record(of: "database"))
+        cluster.interceptor = { node, request, reply in
+            database.serve(onNewSystem: isNew(cluster.serviceNode))
+            return database.reply(to: request, isNew: isNew(node) == true) ?? reply
+        }
+        return (admin, { isNew(cluster.serviceNode) })
+    }
+
+    private func administrator(patching: Bool, size: UInt32, kind: ApplicationKind?) -> Administrator {
+        patching ? .patching(size: size, replicating: kind) : Administrator(.relay, size: size, replicating: kind)
+    }
+
+    @Test func withoutTheCheckTheIndexesAreCorrupted() throws {
+        var (admin, _) = prepared(.patching(replicating: .pgsqlms))
+        admin.plan.postgres = nil
+        #expect(try admin.complete().outcome == .finished)
+        #expect(database.isCorrupt)
+    }
+
+    @Test(arguments: [(false, UInt32(2)), (false, 3), (true, 2), (true, 3)], [nil, ApplicationKind.pgsqlms])
+    func aNewOrderNeedsOneClosureAndOneRebuild(_ shape: (Bool, UInt32), _ kind: ApplicationKind?) throws {
+        let (admin, isNew) = prepared(administrator(patching: shape.0, size: shape.1, kind: kind))
+        let outcome = try database.attend(isOnNewSystem: isNew) { try admin.apply(noWayBack: true) }
+        #expect(outcome.outcome == .upgraded || outcome.outcome == .finished, "\(outcome.text)")
+        #expect(database.holds == ["close", "rebuild"])
+        #expect(!database.isCorrupt && database.built == "new" && database.limit == 20)
+    }
+
+    @Test(arguments: [false, true], [nil, ApplicationKind.pgsqlms])
+    func anEqualOrderOrNoIndexCostsNothing(hasIndexes: Bool, _ kind: ApplicationKind?) throws {
+        database.hasIndexes = hasIndexes
+        if hasIndexes { database.newOrder = "old" } else { database.isAnswering = false }
+        let (admin, _) = prepared(.patching(replicating: kind))
+        #expect(try admin.apply().outcome == .finished)
+    }
+
+    @Test func anIndexFromAfterThePlanCounts() throws {
+        database.hasIndexes = false
+        let (admin, _) = prepared(.patching())
+        database.hasIndexes = true
+        #expect(try admin.apply().seen.map(\.check) == [.collation])
+    }
+
+    @Test(arguments: ["unknown", CollationReport.missing, "sessions"]) func onlyAProofOpensTheGate(fault: String) throws
+    {
+        database.isAnswering = fault != "unknown"
+        if fault == "sessions" { (database.limit, database.sessions) = (0, 1) } else { database.newOrder = fault }
+        let (admin, _) = prepared(.patching(replicating: .pgsqlms))
+        let outcome = try admin.apply()
+        #expect(outcome.seen.map(\.check) == [.collation], "\(outcome.text)")
+        #expect(admin.cluster.settings[.standby(node: "node1")] == "on")
+        #expect(try admin.driver().rollBack(nil).outcome == .rolledBack)
+        #expect(!database.isCorrupt)
+    }
+
+    @Test func anOpeningWithoutARebuildIsNoticed() throws {
+        let (admin, _) = prepared(.patching())
+        database.limit = 0
+        #expect(try admin.apply().commands?.first?.command.contains("REINDEX") == true)
+        database.limit = 20
+        #expect(try admin.apply().text.contains("too early"))
+    }
+
+    @Test(arguments: [false, true], [nil, ApplicationKind.pgsqlms])
+    func aRollbackIsTheSameMove(afterRebuild: Bool, _ kind: ApplicationKind?) throws {
+        let (admin, isNew) = prepared(.patching(replicating: kind))
+        var runs = 0
+        _ = try database.attend(isOnNewSystem: isNew) {
+            runs += 1
+            guard runs < 3 else { return DriverOutcome(.unusable, "") }
+            let outcome = try admin.apply()
+            return runs == 2 && !afterRebuild ? DriverOutcome(.unusable, "") : outcome
+        }
+        #expect(database.built == (afterRebuild ? "new" : "old"))
+        let outcome = try database.attend(isOnNewSystem: isNew) { try admin.driver().rollBack(nil) }
+        #expect(outcome.outcome == .rolledBack, "\(outcome.text)")
+        let once = ["close", "rebuild"]
+        #expect(database.holds == (afterRebuild ? once + once : once))
+        #expect(!database.isCorrupt && database.built == "old" && database.limit == 20)
+    }
+
+    @Test(arguments: ["old", "new"]) func aSurvivorIsComparedWithTheLastReport(order: String) throws {
+        database.newOrder = order
+        let (admin, _) = prepared(.patching())
+        admin.kill(after: .upgradeSystem)
+        _ = try? admin.apply()
+        admin.cluster.nodes[1].isOn = false
+        let outcome = try admin.driver { $0.fencedNode = "node2" }.apply()
+        #expect(admin.cluster.serviceNode == (order == "old" ? "node1" : nil), "\(outcome.text)")
+        #expect(outcome.text.contains("--accept collation:database@node1") == (order == "new"))
+    }
+
+    @Test(arguments: ["old", "new"]) func aHandoverAndItsRollback(order: String) throws {
+        let (cluster, database) = (TwoSidedCluster(.cutover, size: 2), self.database)
+        database.newOrder = order
+        cluster.plan.postgres = [PostgresService("service:db", in: ["/data"], on: cluster.plan.order)]
+        cluster.store(record(of: "service:db"))
+        func isNew() -> Bool? {
+            let isInPacemaker = cluster.nodes.contains { $0.isNew && $0.active.contains("db") }
+            return isInPacemaker ? true : cluster.nodes.contains { $0.active.contains("db") } ? false : nil
+        }
+        cluster.onChange = { database.serve(onNewSystem: isNew()) }
+        cluster.interceptor = { database.reply(to: $1, isNew: $0.isNew) }
+        let expected: [String] = order == "old" ? [] : ["close", "rebuild"]
+        _ = try database.attend(isOnNewSystem: isNew) { try cluster.driver().apply() }
+        #expect(isNew() == true && database.holds == expected && database.built == order)
+        let outcome = try database.attend(isOnNewSystem: isNew) { try cluster.driver().rollBack(nil) }
+        #expect(outcome.outcome == .rolledBack, "\(outcome.text)")
+        #expect(database.holds == expected + expected)
+        #expect(!database.isCorrupt && database.built == "old" && database.limit == 20)
+    }
+}
