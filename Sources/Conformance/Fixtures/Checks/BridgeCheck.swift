@@ -12,6 +12,14 @@ final class BridgeCheck {
         }
     }
 
+    /// The requirements that a bridge's proxies break on purpose, by id, if the capture has a bridge
+    /// (docs/internals/bridge-design.md#departures-from-the-requirements).
+    var departures: [String: String] {
+        guard check.isBridged else { return [:] }
+        let numbers = ["1.2-1", "1.3-1", "2.2-2", "2.2-3", "2.4-4", "2.4-7", "3.2-1", "4.15-1"]
+        return Dictionary(uniqueKeysWithValues: numbers.map { ("CMAN-\($0)", "the bridge departs from it on purpose") })
+    }
+
     func record(_ packet: Dissection) { check.process(packet) }
 
     /// Nil if the capture has no bridge with both its sides, and need not have one.

@@ -57,13 +57,20 @@ public struct FixtureVerifier: Sendable {
         add("problems", problems(of: timeline, expected))
         add("bytes", bytes.accounting)
         add("roundtrip", bytes.roundTrip)
+        let crossed = crossing.finish(expecting: expected.behaviour.crossings)
         // Constructed packets illustrate layouts, and belong to no run of a protocol.
         if fixture.settings.provenance.kind == .recorded {
-            let broken = RequirementID.all.map(\.description).filter { fixture.settings.skips[$0] != nil }
-            if let outcome = invariants.finish().outcome(skipping: Set(broken)) { add("invariants", outcome) }
-            result.checks += broken.map { CheckResult($0, .skipped(fixture.settings.skips[$0] ?? "")) }
+            let report = invariants.finish()
+            let violated = Set(report.violations.map(\.requirement.description))
+            let skips = fixture.settings.skips.merging(crossing.departures.filter { violated.contains($0.key) }) {
+                own,
+                _ in own
+            }
+            let broken = RequirementID.all.map(\.description).filter { skips[$0] != nil }
+            if let outcome = report.outcome(skipping: Set(broken)) { add("invariants", outcome) }
+            result.checks += broken.map { CheckResult($0, .skipped(skips[$0] ?? "")) }
         }
-        if let outcome = crossing.finish(expecting: expected.behaviour.crossings) { add("crossing", outcome) }
+        if let crossed { add("crossing", crossed) }
         if !fixture.isOtherRecording {
             add("summary", summary.outcome)
             add("counts", CountCheck(timeline: timeline).outcome(expected))
