@@ -9,8 +9,8 @@ from lab.__main__ import programs
 from lab.harness import REPOSITORY
 from lab.release_check.cases import all_cases
 
-TOOLS = {"bridged.judge", "judge", "outages.bulk", "outages.bulk_captures", "release_check"}
-"""These test nothing of their own: they judge a run again, write input for a benchmark, or are the gate."""
+TOOLS = {"bridged.judge", "judge", "outages.bulk", "outages.bulk_captures", "release_check", "vectors"}
+"""These test nothing of their own: they judge a run again, write data such as the vectors, or are the gate."""
 
 
 def expand(commands):
