@@ -21,8 +21,8 @@ ALL_SUITES := $(call suites_of,$(wildcard Tests/*/*Tests))
 # These run programs with real timers.
 TIMED_SUITES := Compatibility Interop Laboratory Program
 # These would add much to the time that plain `make test` compiles, and their parts have other suites.
-COSTLY_SUITES := ClusterServices Compat Consumer Fixtures Fuzz MonitorProgram OutageAnalysis Rehearsal RingGateway \
-	RingRelay RingbridgeTesting WiresharkPlugin
+COSTLY_SUITES := ClusterServices Compat Consumer Fixtures Fuzz MonitorProgram OutageAnalysis Rehearsal \
+	RequirementChecks RingGateway RingRelay RingbridgeTesting WiresharkPlugin
 QUICK_SUITES := $(filter-out $(TIMED_SUITES) $(COSTLY_SUITES),$(ALL_SUITES))
 # Those of which plain `make test` leaves anything out (Tests/Core/TestSupport/TestSample.swift).
 LONG_SUITES = $(sort $(TIMED_SUITES) $(COSTLY_SUITES) \
