@@ -103,7 +103,9 @@ class CommonTreeTests(WithPython3):
         with tarfile.open(new.path("/var/files.tar"), "w") as archive:
             archive.add(old.path(DATA), f".{DATA}")
         update = [str(SCRIPTS / "new_files.py"), "update", DATA, f"--common={DATA}", f"--written={DATA}/till.db"]
-        new.enter([sys.executable, "-B", *update], new.path("/var/files.tar").read_bytes())
+        output = new.enter([sys.executable, "-B", *update], new.path("/var/files.tar").read_bytes())
+        kept = json.loads(output.splitlines()[-1])["kept"]
+        self.assertCountEqual(kept, [f"{DATA}/{name}" for name in ("safe.db", "safe.yaml", "gone")])
         self.assertEqual([new.path(f"{DATA}/{name}").read_text() for name in names], ["2", "1", "1", "2", "1"])
 
 

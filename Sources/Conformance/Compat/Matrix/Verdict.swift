@@ -85,7 +85,8 @@ struct CellResult: Sendable {
 
     var hasFailedRun: Bool { Self.count(.failed, in: runs) > 0 }
 
-    /// Whether the new build has refused a configuration that it must accept, and nothing shows that the old one would too.
+    /// Whether the new build has refused a configuration that it must accept, and nothing shows that the old one would
+    /// too.
     var isRefusedByNewBuild: Bool {
         let refusers = Set((runs + controls.flatMap(\.runs)).compactMap { $0.failure?.refuser })
         return !cell.mayBeRefused && cell.pair.old.build.name != cell.pair.new.build.name

@@ -1,7 +1,8 @@
 import UpgradeModel
 
-/// corosync can drop a busy node for a moment when its key changes (docs/protocol/daemon-defects.md#a-change-of-key), and
-/// a node that restarts with the other key is isolated until the reload. In maintenance mode, Pacemaker fences neither.
+/// corosync can drop a busy node for a moment when its key changes (docs/protocol/daemon-defects.md#a-change-of-key),
+/// and a node that restarts with the other key is isolated until the reload. In maintenance mode, Pacemaker fences
+/// neither.
 extension Procedure {
     /// Whether the nodes may get another key with that stage. Only the first stage of a plan changes it.
     func mayChangeKey(stage index: Int) -> Bool {

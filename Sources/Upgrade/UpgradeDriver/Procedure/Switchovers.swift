@@ -52,8 +52,8 @@ extension UpgradePlan {
         }
     }
 
-    /// Gives a replica that the gate has seen in sync the score to succeed the primary on `node`, if its agent does not.
-    /// `candidates` are in the order of preference.
+    /// Gives a replica that the gate has seen in sync the score to succeed the primary on `node`, if its agent does
+    /// not. `candidates` are in the order of preference.
     func appointment(of service: ServiceBaseline, from node: String, among candidates: [String]) -> [Action] {
         guard service.kind.application.needsAppointedSuccessor,
             let successor = candidates.first(where: { $0 != node && service.nodes.contains($0) })
@@ -113,8 +113,8 @@ extension VisitProcedure {
         }
     }
 
-    /// Precedes the node's standby. An upgrade moves the primaries to the first nodes of the order, and a way back to the
-    /// last.
+    /// Precedes the node's standby. An upgrade moves the primaries to the first nodes of the order, and a way back to
+    /// the last.
     func appointments(goingBack: Bool) -> [Action] {
         let away = progress.withdrawn.union(progress.retreatingFrom + [progress.absentNode].compactMap(\.self))
         let candidates = (goingBack ? plan.order.reversed() : plan.order).filter { !away.contains($0) }

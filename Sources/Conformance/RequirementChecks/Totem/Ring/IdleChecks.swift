@@ -46,7 +46,8 @@ struct IdleChecks {
         }
         let since = ring.unannouncedSince ?? now
         ring.unannouncedSince = since
-        // Three times the default of `merge`. The timer starts with a token, so one packet per visit is all that is due.
+        // Three times the default of `merge`. The timer starts with a token, so one packet per visit is all that is
+        // due.
         guard now &- since > 600 * Nanoseconds.millisecond, cluster.hasBroadcasts || cluster.isKnet,
             pass.arrival.isInOrder
         else {

@@ -218,7 +218,12 @@ class Restoration:
             draft = directory + "/draft"
             self.unpack(archive, member, draft)
             wanted = fingerprint(draft)
-            if (current and wanted == ours) or self.may_be_anothers(path, draft):
+            if current and wanted == ours:
+                return
+            if self.may_be_anothers(path, draft):
+                # With a fenced giver no copy follows, so this is the only word of the difference.
+                if current != wanted:
+                    self.kept.append(path)
                 return
             if current != wanted:
                 may_go = current == ours if ours else replaces and current != DIRECTORY
@@ -264,6 +269,7 @@ class Restoration:
                 continue
             if self.is_safe(path) and path not in self.busy and fingerprint(path) == ours:
                 if self.may_be_anothers(path, path):
+                    self.kept.append(path)
                     continue
                 self.set_aside(path)
                 os.remove(path)
