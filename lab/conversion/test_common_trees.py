@@ -88,6 +88,10 @@ class CommonTreeTests(WithPython3):
         self.assertEqual(carry(giver, receiver, *words), [f"{DATA}/undo"])
         reply = json.loads(receiver.run("do=unpack", *words, data=giver.run("do=pack", *words)))
         self.assertEqual((reply["disputed"], reply["written"]), ([f"{DATA}/undo"], []))
+        new = self.node("new")
+        new.prepare(receiver)
+        reply = json.loads(new.run("do=restore", *words, data=giver.record()))
+        self.assertEqual((reply["disputed"], reply["written"]), ([f"{DATA}/undo"], []))
         self.assertEqual(carry(giver, receiver, *words, f"abandoned={DATA}"), [])
         self.assertEqual(sorted(path.name for path in receiver.path(DATA).iterdir()), ["till.db", "undo"])
 
@@ -103,9 +107,7 @@ class CommonTreeTests(WithPython3):
         with tarfile.open(new.path("/var/files.tar"), "w") as archive:
             archive.add(old.path(DATA), f".{DATA}")
         update = [str(SCRIPTS / "new_files.py"), "update", DATA, f"--common={DATA}", f"--written={DATA}/till.db"]
-        output = new.enter([sys.executable, "-B", *update], new.path("/var/files.tar").read_bytes())
-        kept = json.loads(output.splitlines()[-1])["kept"]
-        self.assertCountEqual(kept, [f"{DATA}/{name}" for name in ("safe.db", "safe.yaml", "gone")])
+        new.enter([sys.executable, "-B", *update], new.path("/var/files.tar").read_bytes())
         self.assertEqual([new.path(f"{DATA}/{name}").read_text() for name in names], ["2", "1", "1", "2", "1"])
 
 

@@ -22,7 +22,7 @@ from lab.harness import REPOSITORY
 from lab.old_python import WithPython2, WithPython3
 
 SCRIPTS = REPOSITORY / "Sources/Upgrade/UpgradeWorkstation/Systems/Scripts"
-_COPYING = ("file_rules", "file_acls", "file_index", "file_delivery", "file_copy")
+_COPYING = ("file_rules", "file_acls", "file_index", "file_delivery", "file_record", "file_copy")
 MODULES = ("node_text", "path_kinds", "old_files", *_COPYING)
 ENTRY = 'for top in var opt; do mount --bind "$0/$top" /$top || exit; done; exec "$@"'
 DATA, QUEUE, PROGRAM = "/var/lib/till", "/var/spool/till", "/opt/till"
@@ -71,6 +71,11 @@ class Node:
                 archive.add(old.path(tree), f".{tree}")
         self.path("/var/lib/cluster-preparation").mkdir()
         self.enter([sys.executable, "-B", str(SCRIPTS / "new_files.py"), "restore", "/var/files.tar", DATA, PROGRAM])
+
+    def record(self) -> bytes:
+        """Its files.tar."""
+        trees = [f".{tree}" for tree in (DATA, QUEUE, PROGRAM)]
+        return subprocess.run(["tar", "-C", self.root, "-cf", "-", *trees], capture_output=True, check=True).stdout
 
     def state(self, trees: Sequence[str] = (DATA, QUEUE, PROGRAM)) -> dict[str, tuple[object, ...]]:
         found: dict[str, tuple[object, ...]] = {}
@@ -172,6 +177,30 @@ class LocalFileTests(WithPython3):
             subprocess.run(["setfacl", "--recursive", rule, giver.path(DATA)], check=True)
             carry(giver, receiver, "last=yes")
             self.assertEqual(receiver.state(), giver.state())
+
+    def test_a_record_brings_what_its_node_would_have(self) -> None:
+        for seed in range(3):
+            with self.subTest(seed=seed):
+                old, new = self.pair({f"{DATA}/a/b": "1", f"{PROGRAM}/a": "2"})
+                new.put("/var/lib/elsewhere/file", "3")
+                with Till(old, seed, []):
+                    pass
+                os.link(old.path(LEDGER), old.path(f"{DATA}/twin"))
+                subprocess.run(["setfacl", "--recursive", "--remove-all", old.root], check=True)
+                before = new.state()
+                new.run("do=restore", "last=yes", "tree=/var/lib/elsewhere", data=old.record())
+                self.assertEqual(new.state(), old.state())
+                self.assertEqual(new.path("/var/lib/elsewhere/file").read_text(), "3")
+                contents = [{entry[-1] for entry in state.values()} for state in (before, new.state())]
+                self.assertLessEqual(contents[0] - contents[1], new.kept())
+
+    def test_a_damaged_record_changes_nothing(self) -> None:
+        old, new = self.pair({})
+        old.put(LEDGER, "1" * 5000)
+        before = new.state()
+        with self.assertRaisesRegex(Refusal, "damaged"):
+            new.run("do=restore", "last=yes", data=old.record()[:3000])
+        self.assertEqual(new.state(), before)
 
     def test_each_move_brings_the_files_as_the_stop_left_them(self) -> None:
         for seed in range(2):

@@ -144,6 +144,45 @@ import Testing
         #expect(shop.owner == FileHost("n1", isNew: true))
     }
 
+    @Test func aFencedGiversDisputedFilesNeedAChoiceToo() throws {
+        let shop = Shop()
+        try #require(try shop.cluster.driver().apply().reason == .firstNode)
+        let tree = CommonTree("/opt/shop", of: ModelRecords.service, others: ["service:web"])
+        shop.records.willCopy = { [unowned records = shop.records] _, _ in
+            guard tree.staysBehind(accordingTo: records.accepted) else {
+                throw DisputedFiles(["/opt/shop/a"], in: tree)
+            }
+        }
+        (shop.cluster.nodes[1].isOn, shop.cluster.nodes[1].active) = (false, [])
+        var waivers = [try #require(try shop.cluster.driver(passing: true, fenced: "n2").apply().seen.first?.waiver)]
+        let dispute = try shop.cluster.driver(passing: true) { $0.accepted = Waivers(waivers) }.apply()
+        #expect(shop.owner == nil)
+        waivers.append(try #require(dispute.seen.first?.waiver))
+        #expect(waivers.last == .leaving(tree.path, by: ModelRecords.service))
+        _ = try shop.cluster.driver(passing: true) { $0.accepted = Waivers(waivers) }.apply()
+        #expect(shop.owner == FileHost("n1", isNew: true))
+    }
+
+    @Test func anOlderRecordDoesNotReplaceWhatTheNewSideHasHandedBack() throws {
+        let shop = Shop()
+        try #require(try shop.handOver().reason == .pointOfNoReturn)
+        shop.cluster.now += 600
+        shop.cluster.onEntry = { [unowned cluster = shop.cluster] entry in
+            if entry.step == .verifyService, entry.stage == 0, entry.state == .done { cluster.life = 0 }
+        }
+        _ = try? shop.cluster.driver().rollBack(nil)
+        shop.cluster.life = .max
+        shop.expectService(onNew: false)
+        let (new, handedBack) = (FileHost("n1", isNew: true), shop.records.ledgers[FileHost("n1", isNew: true)] ?? [])
+        try #require(handedBack.count > shop.records.recorded.count)
+        (shop.cluster.nodes[1].isOn, shop.cluster.nodes[1].active) = (false, [])
+        let offer = try shop.cluster.driver(passing: true, fenced: "n2").apply()
+        let waiver = try #require(offer.seen.first?.waiver, "\(offer.text)")
+        _ = try shop.cluster.driver(passing: true) { $0.accepted = Waivers([waiver]) }.apply()
+        #expect(shop.owner == new)
+        #expect(shop.records.ledgers[new]?.starts(with: handedBack) == true)
+    }
+
     @Test func aGiverThatDiesAfterItsLastCopyCostsNothing() throws {
         let shop = Shop()
         try #require(try shop.cluster.driver().apply().reason == .firstNode)

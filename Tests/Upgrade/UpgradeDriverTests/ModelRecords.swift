@@ -42,7 +42,7 @@ final class ModelRecords: SystemRecords {
         return failing.filter { nodes.contains($0.key) }
     }
 
-    func updateFiles(on node: String, for services: [String]?, withQueues: Bool) throws -> FileUpdate {
+    func updateFiles(on node: String, for services: [String]?) throws -> FileUpdate {
         calls.append("update \(node)")
         guard canUpdate else { throw DriverFinding(.stepFailed, "no room") }
         if services?.contains(Self.service) != false { ledgers[FileHost(node, isNew: true)] = recorded }
@@ -57,6 +57,14 @@ final class ModelRecords: SystemRecords {
         try willCopy(receiver, isLast)
         guard isLast else { return FileUpdate() }
         ledgers[receiver] = giver.isSaved ? saved : ledgers[giver.host]
+        resting.remove(receiver)
+        return FileUpdate()
+    }
+
+    func copyRecordedFiles(of service: String, from giver: FileHost, to receiver: FileHost) throws -> FileUpdate {
+        calls.append("copy record \(giver.node) \(receiver.node)")
+        try willCopy(receiver, true)
+        ledgers[receiver] = recorded
         resting.remove(receiver)
         return FileUpdate()
     }

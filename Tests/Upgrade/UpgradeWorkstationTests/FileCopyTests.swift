@@ -70,7 +70,8 @@ import UpgradeDriver
 
     /// Each has a file of the service, and the redirection with which it is open. Any other is named by the settings.
     private static let scratchData = ["cache", "lib", "log", "tmp"].flatMap { place in
-        [("redo.log", "4<>"), ("append.aof", "4>>"), ("jobs/1", "")].map { ("/var/\(place)/drop/\($0)", $1) }
+        [("redo.log", "4<>"), ("append.aof", "4>>"), ("orders.log", "4>>"), ("jobs/1", ""), ("jobs/1.log", "")]
+            .map { ("/var/\(place)/drop/\($0)", $1) }
     }
 
     @Test(.slow, arguments: scratchData.sampled) func dataMovesFromAnyPartOfVar(path: String, opening: String) throws {
@@ -87,17 +88,39 @@ import UpgradeDriver
         #expect([shop.new[path], shop.new["\(path).next"]] == ["1\n2\n", "3\n"])
     }
 
-    @Test(arguments: [false, true]) func onlyALogOfTextStaysOnItsNode(isText: Bool) throws {
+    /// The content of the open file, an entry for logrotate, and whether the file stays on its node.
+    private static let logs = [
+        ("line", "/var/log/till/*log {", true),
+        ("line", #""/var/log/other" "/var/log/till/*_log" /var/log/*/till.log {"#, true),
+        (#"\0"#, "/var/log/till/*log {", false), ("line", "#/var/log/till/*log {", false),
+        ("line", "/var/log/*log {", false), ("line", "/var/log/till/error_log {", false),
+        ("line", "/var/log/other { postrotate ${CAT} /var/log/till/*log", false),
+    ]
+
+    @Test(arguments: logs) func onlyARotatedLogOfTextStaysOnItsNode(content: String, entry: String, stays: Bool) throws
+    {
         let shop = try RecordedShop()
         try shop.oak.must(
             """
             put /etc/init.d/till '#!/bin/sh' 'LOGS=/var/log/till'; put /var/log/till/error_log-20200101 old
-            printf '\(isText ? "line" : #"\0"#)' > /var/log/till/till.log
+            printf '\(content)' > /var/log/till/till.log; put /etc/logrotate.d/till '\(entry)' '}'
             sed -i 's|3<> [^ ]*|4>> /var/log/till/till.log|' /boot.sh; rm -r /var/lib/till
             """
         )
         try #require(try shop.record(["oak"]) == [:])
-        #expect(try shop.recorder.localFiles(of: Self.service)?.hasData == !isText)
+        #expect(try shop.recorder.localFiles(of: Self.service)?.hasData == !stays)
+    }
+
+    @Test(arguments: [false, true]) func aJournalAmongTheLogsMoves(existsAtFirst: Bool) throws {
+        let shop = try RecordedShop()
+        let journal = "/var/log/orders.log"
+        try shop.oak.must("echo ORDERS=\(journal) >> /etc/sysconfig/till; \(existsAtFirst ? "put \(journal) 1" : "")")
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        let giver = try #require(try shop.across.localFiles(of: Self.service)?.lastOwner)
+        try shop.oak.must("echo 2 >> \(journal); : > /boot.sh")
+        _ = try shop.across.copyFiles(of: Self.service, from: giver, to: new, isLast: true)
+        #expect(shop.new[journal] == (existsAtFirst ? "1\n2\n" : "2\n"))
     }
 
     @Test func aDirectoryWithTheNameOfTheScriptIsTheServices() throws {
@@ -127,16 +150,20 @@ import UpgradeDriver
         #expect(survey?.services[Self.service]?.locales == ["de_DE.UTF-8"])
     }
 
-    @Test func dataInTmpIsNamed() throws {
+    @Test func allButALockInTmpIsNamed() throws {
         let shop = try RecordedShop()
         try shop.oak.must(
             """
-            for name in jobs.db till.out; do seq 99 > /tmp/$name; done; echo 1 > /tmp/till.lock
-            sed -i 's|3<> |4<> /tmp/jobs.db 5>> /tmp/till.out 6<> /tmp/till.lock &|' /boot.sh
+            cd /tmp; seq 99 > jobs.db; seq 99 > till.log; echo 7 > counter; : > drained; mkdir inbox unused
+            echo 1 > till.lock; echo 1 > till.pid; echo order > seat.lock; ln -s /tmp/inbox /var/lib/inbox
+            printf '%s\\n' INBOX=/var/lib/inbox PID=/tmp/till.pid ABSENT=/tmp/absent TMP=/tmp >> /etc/sysconfig/till
+            sed -i 's|3<> |4<> jobs.db 5>> till.log 6<> till.lock 7<> counter 8>> drained 9<> seat.lock &|' /boot.sh
+            sed -i '1i cd /tmp' /boot.sh
             """
         )
         try #require(try shop.record(["oak"]) == [:])
-        #expect(try shop.recorder.localFiles(of: Self.service)?.temporary == ["/tmp/jobs.db"])
+        let named = ["counter", "drained", "inbox", "jobs.db", "seat.lock", "till.log"]
+        #expect(try shop.recorder.localFiles(of: Self.service)?.temporary == named.map { "/tmp/\($0)" })
     }
 
     @Test func theAdministratorSaysWhoseACommonDirectoryIs() throws {
@@ -196,16 +223,39 @@ import UpgradeDriver
         #expect(try shop.recorder.omissions(of: "oak")?.contains("/var/lib/second") == (service == "other"))
     }
 
-    @Test func theQueueOfALostNodeComesFromItsRecord() throws {
+    @Test func allDataOfALostNodeComesFromItsRecord() throws {
         let shop = try RecordedShop()
-        try shop.oak.must("put /var/spool/till/first 1; echo QUEUE=/var/spool/till >> /etc/sysconfig/till")
+        // The service opens these only briefly, and elm has outdated ones of its own.
+        let settings = "printf '%s\\n' QUEUE=/var/spool/till LATER=/var/lib/later >> /etc/sysconfig/till"
+        try shop.oak.must("\(settings); put /var/spool/till/first 1; put /var/lib/later/seat 2")
+        try shop.elm.must("\(settings); put /var/lib/later/seat 1; put /var/lib/later/undo 1")
         try #require(try shop.record() == [:])
         try #require(try shop.prepare().status == 0)
         try shop.new.must("test -d /var/spool/till")
-        for withQueues in [false, true] {
-            _ = try shop.later.updateFiles(on: "elm", for: [Self.service], withQueues: withQueues)
-            #expect(shop.new["/var/spool/till/first"] == (withQueues ? "1\n" : nil))
+        _ = try shop.later.updateFiles(on: "elm", for: [Self.service])
+        #expect(shop.new["/var/spool/till/first"] == nil)
+        _ = try shop.later.copyRecordedFiles(of: Self.service, from: old, to: new)
+        try shop.oak.must(": > /boot.sh")
+        #expect(try shop.new.must(Self.listing) == shop.oak.must(Self.listing))
+    }
+
+    @Test func aRecordDoesNotGuessWhoseAFileIsEither() throws {
+        let shop = try RecordedShop(
+            neighbour: #"<service name="safe"><script name="safe" file="/opt/till/bin/tilld"/></service>"#
+        )
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        try shop.oak.must("put /opt/till/prices 2")
+        try #require(try shop.record() == [:])
+        var records = shop.later
+        func price(after waivers: Waiver...) throws -> String? {
+            records.accepted = Waivers(waivers)
+            _ = try records.copyRecordedFiles(of: Self.service, from: old, to: new)
+            return shop.new["/opt/till/prices"]
         }
+        #expect(#expect(throws: DisputedFiles.self) { try price() }?.paths == ["/opt/till/prices"])
+        #expect(try price(after: .leaving("/opt/till", by: Self.service)) == "1\n")
+        #expect(try price(after: .owning("/opt/till", by: Self.service)) == "2\n")
     }
 
     @Test func aServiceWithOnlySettingsHasNoData() throws {

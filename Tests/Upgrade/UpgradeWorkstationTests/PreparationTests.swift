@@ -83,7 +83,7 @@ import UpgradeDriver
                 put /etc/cluster/till.sh PORT=7000; put /etc/aliases 'orders: ann'; put /etc/shells /bin/sh
                 put /etc/cron.d/nightly '0 1 * * * root /usr/local/bin/close-day'
                 put /usr/local/bin/close-day '#!/bin/sh' 'cp /srv/shared/books /tmp'
-                put /var/spool/cron/till '0 2 * * * true'; put /etc/logrotate.d/shop '/var/log/till.log {' '}'
+                put /var/spool/cron/till '0 2 * * * true'
                 put /etc/security/limits.d/90.conf 'till - nofile 16384'
                 put /etc/cron.d/other '0 3 * * * root /srv/shared2/tiller # till'
                 """
@@ -311,7 +311,7 @@ import UpgradeDriver
         #expect(try shop.lacks() == [])
         try shop.oak.must("echo changed >> \(Self.passwords)")
         try #require(try shop.record(["oak"]) == [:])
-        #expect(try shop.later.updateFiles(on: "elm", for: nil, withQueues: false).written == [])
+        #expect(try shop.later.updateFiles(on: "elm", for: nil).written == [])
         #expect(try shop.lacks() == ["\(Self.passwords) is older than a change of the passwords on the old node"])
     }
 
@@ -328,7 +328,7 @@ import UpgradeDriver
         // The record remembers what the service had open.
         try #require(try shop.recorder.take(of: ["oak"], owners: [:]) == [:])
         #expect(try shop.lacks() == ["there is no user bob, who has a password in \(Self.passwords)"])
-        let update = try shop.later.updateFiles(on: "elm", for: ["service:till"], withQueues: false)
+        let update = try shop.later.updateFiles(on: "elm", for: ["service:till"])
         #expect(Set(update.written) == [Self.passwords, "/var/lib/till/journal", "/opt/till/prices"])
         #expect(try shop.new.must("cat /var/lib/cluster-preparation/replaced/*/opt/till/prices") == "2\n")
         #expect(shop.new[Self.passwords] == shop.oak[Self.passwords] && shop.new["/var/lib/till/journal"] == nil)

@@ -40,6 +40,7 @@ struct RecordedShop {
         put /opt/till/prices 1
         put /opt/unused/file ''
         put /var/log/till.log 'an old line'
+        put /etc/logrotate.d/shop '/var/log/till.log {' '}'
         install -d -o till -g till -m 750 /run/till
         chown till /var/log/till.log
         """#

@@ -38,7 +38,7 @@ package struct LocalFileSummary {
     package var isRecordFinal = false
     /// Those of its trees that other services use too.
     package var commonTrees: [CommonTree] = []
-    /// The data in /tmp that it had open on that node.
+    /// The data in /tmp that it had open on that node, or that its files name.
     package var temporary: [String] = []
 
     package init(hasData: Bool) { self.hasData = hasData }
@@ -48,6 +48,6 @@ struct FileHolders: PlanRecord {
     static let fileName = "local-files.json"
 
     var byService: [String: FileHolder] = [:]
-    /// By service, its holder before the handover. The old systems have no later copy.
+    /// By service, its holder before the latest handover or rollback. That side has no later copy.
     var former: [String: FileHolder] = [:]
 }

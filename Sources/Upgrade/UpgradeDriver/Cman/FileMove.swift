@@ -117,11 +117,10 @@ struct FileMove {
             } else if !receivers.allSatisfy(holder.receivers.contains) {
                 // Otherwise it was lost only after its last copy.
                 try offerLastCopy(of: subject, holder)
-                if isHandover, !holder.host.isNew {
-                    for host in receivers { _ = try update(host.node, for: [subject.service.name], withQueues: true) }
-                    holder.receivers = receivers
-                } else if let former = formerHolder(of: subject, insteadOf: holder) {
+                if let former = formerHolder(of: subject, insteadOf: holder) {
                     holder.receivers = try [former.host] + copy(subject, from: former, to: receivers, isLast: true)
+                } else if isHandover, !holder.host.isNew {
+                    holder.receivers = try copyRecord(of: subject, insteadOf: holder, to: receivers)
                 }
             }
             try store(holder, subject.service)
@@ -161,13 +160,13 @@ struct FileMove {
         let equals = holder.map { [$0.host] + $0.receivers } ?? []
         // A service that stays stopped has its files on any node that has got them.
         let owner = candidates.first { $0.node == node } ?? equals.first(where: candidates.contains)
-        if step.id == .monitorService {
+        if let holder, holder.host.isNew != (action.side == .new) {
             var holders: FileHolders = site.load()
-            if let holder, !holder.host.isNew { holders.former[service.name] = holder }
+            holders.former[service.name] = holder
             try site.store(holders)
-            if !subject.files.hasData, let holder, isPresent(holder.host) {
-                try copy(subject, from: holder, to: candidates, isLast: true)
-            }
+        }
+        if step.id == .monitorService, !subject.files.hasData, let holder, isPresent(holder.host) {
+            try copy(subject, from: holder, to: candidates, isLast: true)
         }
         // Until an old system has got them, the new one may still be needed.
         guard holder?.isSaved != true || action.side == .new else { return }
@@ -210,6 +209,19 @@ struct FileMove {
         }
     }
 
+    /// Returns the receivers that have got the files.
+    private func copyRecord(of subject: Subject, insteadOf holder: FileHolder, to receivers: [FileHost]) throws
+        -> [FileHost]
+    {
+        guard let giver = subject.files.lastOwner?.host else { return receivers }
+        return try receivers.filter { receiver in
+            try attempt(subject, from: holder, on: receiver.node, isRequired: true) {
+                let update = try records.copyRecordedFiles(of: subject.service.name, from: giver, to: receiver)
+                report(update, from: "the record", on: receiver.node)
+            }
+        }
+    }
+
     /// Returns whether `copy` has succeeded.
     private func attempt(
         _ subject: Subject,
@@ -240,10 +252,14 @@ struct FileMove {
         return true
     }
 
-    /// The old system that has handed the service over, if a new one is lost with the later files.
+    /// The system that has handed the service over to the side of `holder`, which is lost. Nil if it is gone too, or
+    /// if the record of an old `holder` has later files.
     private func formerHolder(of subject: Subject, insteadOf holder: FileHolder) -> FileHolder? {
-        guard holder.host.isNew, action.side == .old else { return nil }
-        return (site.load() as FileHolders).former[subject.service.name].flatMap { isPresent($0.host) ? $0 : nil }
+        guard holder.host.isNew ? action.side == .old : isHandover,
+            let former = (site.load() as FileHolders).former[subject.service.name],
+            former.host.isNew != holder.host.isNew, isPresent(former.host)
+        else { return nil }
+        return holder.host.isNew || former.seenAt > subject.files.recordedAt ?? 0 ? former : nil
     }
 
     /// For a holder that is fenced, or has been reinstalled.
@@ -253,7 +269,7 @@ struct FileMove {
         let isFinal = !isFenced && !holder.host.isNew && subject.files.isRecordFinal
         guard !isFinal, !receivers(of: subject.service).isEmpty else { return }
         let isInRecord = isHandover && !holder.host.isNew
-        let time = isInRecord ? subject.files.recordedAt : formerHolder(of: subject, insteadOf: holder)?.seenAt
+        let time = formerHolder(of: subject, insteadOf: holder)?.seenAt ?? (isInRecord ? subject.files.recordedAt : nil)
         let copy =
             time.map { "their last copy is from \(site.clock($0)), \(Self.age(site.now - $0)) ago" }
             ?? "the other nodes have only their own files, of an unknown age"
@@ -272,9 +288,11 @@ struct FileMove {
 
     /// Settings must be in place before the stop, so that the test start can judge them.
     private func updateUpgradedNodes(for subjects: [Subject]) throws {
-        // After a cancelled rollback, an upgraded node has later files than any record.
-        let later = Set(subjects.filter { holder(of: $0)?.host.isNew == true }.map(\.service.name))
-        let names = action.services.map(\.name).filter { !later.contains($0) }
+        // After a rollback, an upgraded node may have later files than any record.
+        let later = subjects.filter { subject in
+            holder(of: subject).map { $0.host.isNew || formerHolder(of: subject, insteadOf: $0) != nil } == true
+        }
+        let names = action.services.map(\.name).filter { name in !later.contains { $0.service.name == name } }
         guard try state.newNodes.count(where: { try update($0.name, for: names) }) > 0 else { return }
         // The gate has judged the former files.
         driver.lastOpening = nil
@@ -282,9 +300,9 @@ struct FileMove {
     }
 
     /// Returns whether a file has changed.
-    private func update(_ node: String, for services: [String]?, withQueues: Bool = false) throws -> Bool {
+    private func update(_ node: String, for services: [String]?) throws -> Bool {
         do {
-            let update = try records.updateFiles(on: node, for: services, withQueues: withQueues)
+            let update = try records.updateFiles(on: node, for: services)
             report(update, from: "the record", on: node)
             if !update.written.isEmpty { driver.testStarts.forget(node) }
             return !update.written.isEmpty

@@ -15,12 +15,14 @@ package protocol SystemRecords {
     /// For each service, a sentence without its full stop about the files that no new system gets.
     func filesLeftBehind() throws -> [String]
     /// Brings the files that prepare.sh has restored up to the latest records.
-    func updateFiles(on node: String, for services: [String]?, withQueues: Bool) throws -> FileUpdate
+    func updateFiles(on node: String, for services: [String]?) throws -> FileUpdate
     /// Nil if the service has none.
     func localFiles(of service: String) throws -> LocalFileSummary?
     /// Only the last copy changes the receiver's files. The others prepare it, while the service may still run.
     /// It may throw `DisputedFiles`.
     func copyFiles(of service: String, from giver: FileHolder, to receiver: FileHost, isLast: Bool) throws -> FileUpdate
+    /// A last copy to a new system, from the record of an old one that is lost. It may throw `DisputedFiles` too.
+    func copyRecordedFiles(of service: String, from giver: FileHost, to receiver: FileHost) throws -> FileUpdate
     /// Keeps them on the workstation, for a later copy from a holder that `isSaved`.
     func saveFiles(of service: String, from giver: FileHost) throws
     /// Sets the queues aside on a node that does not run the service, and discards what was copied ahead.

@@ -78,7 +78,7 @@ extension LocalFileSummary {
     /// Nil unless the service has data in /tmp, which a new system empties at each boot.
     package func temporaryData(of service: String) -> DriverFinding? {
         guard !temporary.isEmpty else { return nil }
-        let text = "\(service) writes to \(Phrase.shortList(temporary)), and no file in /tmp moves with a service"
+        let text = "\(service) uses \(Phrase.shortList(temporary)), and no file in /tmp moves with a service"
         let lead = ": keep that data elsewhere, or, if the service does not need it after a restart, pass"
         return DriverFinding(.stepFailed, text.visible).offering(.leaving("/tmp", by: service), lead)
     }

@@ -33,18 +33,29 @@ struct FileCopy {
     }
 
     func unpack(from giver: FileHost, on receiver: FileHost) throws -> FileUpdate {
-        let update = try access(receiver.node).stream.update(
-            by: script("unpack", on: receiver, ["last=yes"]),
-            input: "\(store.directory(of: giver.node))/\(parcel)",
-            seconds: seconds
-        )
-        try requireAgreement(in: update)
-        return update
+        try deliver(parcel, of: giver, by: "unpack", on: receiver)
+    }
+
+    /// For a giver that is lost, whose record stands in for it.
+    func restore(from giver: FileHost, on receiver: FileHost) throws -> FileUpdate {
+        try deliver(RecordStore.filesArchive, of: giver, by: "restore", on: receiver)
     }
 
     func rest(on host: FileHost, hasLeftSide: Bool) throws -> FileUpdate {
         let script = script(hasLeftSide ? "leave" : "rest", on: host, ["last=yes"])
         return try access(host.node).stream.update(by: script, seconds: seconds)
+    }
+
+    private func deliver(_ file: String, of giver: FileHost, by command: String, on receiver: FileHost) throws
+        -> FileUpdate
+    {
+        let update = try access(receiver.node).stream.update(
+            by: script(command, on: receiver, ["last=yes"]),
+            input: "\(store.directory(of: giver.node))/\(file)",
+            seconds: seconds
+        )
+        try requireAgreement(in: update)
+        return update
     }
 
     private func round(from giver: FileHolder, to receiver: FileHost, _ options: [String], sent: inout Int) throws

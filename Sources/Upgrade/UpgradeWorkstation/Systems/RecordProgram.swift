@@ -23,7 +23,7 @@ enum RecordProgram {
             Self.oldFiles.modules + [
                 "file_rules", EmbeddedFiles.file_rules_py, "file_acls", EmbeddedFiles.file_acls_py,
                 "file_index", EmbeddedFiles.file_index_py, "file_delivery", EmbeddedFiles.file_delivery_py,
-                "file_copy", EmbeddedFiles.file_copy_py,
+                "file_record", EmbeddedFiles.file_record_py, "file_copy", EmbeddedFiles.file_copy_py,
             ]
         case .archive:
             common + [

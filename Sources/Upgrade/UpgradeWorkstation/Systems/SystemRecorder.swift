@@ -179,12 +179,11 @@ struct SystemRecorder: SystemRecords {
             }
     }
 
-    func updateFiles(on node: String, for names: [String]?, withQueues: Bool) throws -> FileUpdate {
+    func updateFiles(on node: String, for names: [String]?) throws -> FileUpdate {
         let records = try store.records(of: plan.order)
         let needs = needs(of: node, for: names, in: records)
-        let queues = withQueues ? needs.flatMap(\.queues) : []
         let restored = needs.allSatisfy(\.copies.isEmpty) ? [] : Set(try compare(node, with: []).restored)
-        let copies = needs.flatMap(\.copies).filter { restored.contains($0.tree.path) } + queues
+        let copies = needs.flatMap(\.copies).filter { restored.contains($0.tree.path) }
         // No service runs on a node that joins.
         let files = names == nil ? [] : needs.map { localFiles(of: $0.service, in: records) }
         var update = FileUpdate()
@@ -194,7 +193,6 @@ struct SystemRecorder: SystemRecords {
             let local = files.filter { $0.summary.lastOwner?.host.node == source }
             let lists = [
                 "shared": mounts, "common": files.flatMap(\.common).map(\.path), "written": local.flatMap(\.written),
-                "queues": queues.map(\.tree.path),
             ]
             let options = ["--stock=\(survey.stockList)"] + lists.map { "--\($0)=\($1.joined(separator: "\n"))" }
             let arguments = ["update"] + copies.map(\.tree.path) + options + (survey.hasBashAsShell ? ["--bash"] : [])
@@ -218,6 +216,12 @@ struct SystemRecorder: SystemRecords {
         let copy = FileCopy(files: files, store: store, access: access)
         guard !giver.isSaved else { return try copy.unpack(from: giver.host, on: receiver) }
         return try copy.run(from: giver, to: receiver, isLast: isLast)
+    }
+
+    func copyRecordedFiles(of name: String, from giver: FileHost, to receiver: FileHost) throws -> FileUpdate {
+        let trees = try store.records(of: [giver.node])[giver.node]?.survey.services[name]?.trees ?? []
+        guard !trees.isEmpty, let files = try localFiles(named: name) else { return FileUpdate() }
+        return try FileCopy(files: files, store: store, access: access).restore(from: giver, on: receiver)
     }
 
     func saveFiles(of name: String, from giver: FileHost) throws {

@@ -96,7 +96,7 @@ struct SystemSurvey: Codable, Sendable {
         /// The files that it has open for writing, and the absent ones that its files name.
         var written: [String]?
         var expected: [String]?
-        /// The data in /tmp that it has open for writing. Nil in a record of version 1.1.0.
+        /// The data in /tmp that it has open for writing, or that its files name. Nil in a record of version 1.1.0.
         var temporary: [String]?
         /// What only the running service shows. The next survey of the node gets these back.
         var processFacts: [String] = []

@@ -5,6 +5,7 @@
     do=receive   on the receiver: reads that into drafts. With `last`, it then puts them in place
     do=pack      on the giver: prints all entries, for an old system that is yet to be restored
     do=unpack    on that system: reads them, and puts those in place that `send` would have sent
+    do=restore   on a new system: the same for the files.tar in the record of a giver that is lost
     do=rest      on a node that the service may get later: sets its queues aside, and discards the drafts
     do=leave     the same on a new system that the service has left for the old side
 
@@ -15,16 +16,15 @@ A list has a line for each `Entry`, and ends with an empty line. So do the block
 line with its number.
 """
 
-import copy
 import os
 import stat
 import sys
 
 from file_delivery import Delivery
 from file_index import BLOCK, DIGEST_LENGTH, IDLE, Index, as_line, entries_in, open_file
+from file_record import restore
 from file_rules import REGULAR, Entry, Rules, is_below
 from node_text import as_json, encode, printable, say, sections
-from path_kinds import ancestors
 
 MYPY = False
 if MYPY:
@@ -63,7 +63,7 @@ class Dispatch:
             self.target.write(as_line(Entry(path)))
         self.target.write(encode("\n"))
         for path in not rules.unresolved(disputed) and chosen or []:
-            entry = self.for_receiver(self.index[path])
+            entry = rules.for_receiver(path, self.index.entries, self.present)
             is_same = entry.has_content_of(self.theirs(path))
             # A file that the service has open gets its draft now, even if it changes only later.
             is_awaited = not self.is_last and path in rules.written
@@ -83,19 +83,6 @@ class Dispatch:
             else:
                 self.target.write(as_line(entry))
         self.target.write(encode("\n"))
-
-    def for_receiver(self, given):
-        # type: (Entry) -> Entry
-        """If the receiver's tree belongs to another account, such as www-data for apache, its files do too."""
-        entry = copy.copy(given)
-        entry.stamp, entry.is_adapted = "", False
-        top = [above for above in ancestors(entry.path) if above in self.index.rules.trees][:1] or [entry.path]
-        ours, theirs = self.index[top[0]], self.theirs(top[0])
-        if ours.uid and theirs.uid and entry.user == ours.user:
-            entry.user, entry.uid = theirs.user, theirs.uid
-        if ours.gid and theirs.gid and entry.group == ours.group:
-            entry.group, entry.gid = theirs.group, theirs.gid
-        return entry
 
     def send_file(self, entry):
         # type: (Entry) -> None
@@ -147,6 +134,9 @@ def perform(request):
         elif command == "unpack":
             index.scan()
             delivery.unpack(source)
+        elif command == "restore":
+            index.scan()
+            restore(source, delivery)
         else:
             index.scan()
             delivery.withdraw_queues()

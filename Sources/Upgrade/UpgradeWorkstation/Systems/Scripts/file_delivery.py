@@ -135,7 +135,6 @@ class Delivery:
 
     def unpack(self, source):
         # type: (BinaryIO) -> None
-        index = self.index
         self.discard_drafts()
         given = {}
         entry = next_entry(source)
@@ -145,13 +144,22 @@ class Delivery:
                 self.check(entry.path)
                 self.patch(entry, None, source)
             entry = next_entry(source)
-        chosen, self.disputed = index.rules.choose(given, index.entries)
-        if index.rules.unresolved(self.disputed):
-            chosen = []
-        entries = [given.get(path) or Entry(path) for path in chosen]
-        for each in entries:
-            self.check(each.path)
-            each.stamp, each.is_adapted = "", False
+        self.adopt(self.choose(given, self.index.entries))
+
+    def choose(self, given, present):
+        # type: (dict[str, Entry], dict[str, Entry]) -> list[Entry]
+        """For a giver that cannot compare: the entries that it would have sent."""
+        rules = self.index.rules
+        chosen, self.disputed = rules.choose(given, present)
+        if rules.unresolved(self.disputed):
+            return []
+        for path in chosen:
+            self.check(path)
+        return [rules.for_receiver(path, given, present) for path in chosen]
+
+    def adopt(self, entries):
+        # type: (list[Entry]) -> None
+        """Each file whose content differs has its draft."""
         self.check_acls(entries)
         self.commit(self.without_busy(entries))
         self.discard_drafts()

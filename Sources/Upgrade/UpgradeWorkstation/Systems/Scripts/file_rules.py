@@ -1,5 +1,6 @@
 """Which of a service's local files go with it to another node. `LocalFiles` has the arguments."""
 
+import copy
 import os
 import re
 
@@ -131,6 +132,19 @@ class Rules:
             if entry.kind != ABSENT:
                 chosen += [above for above in ancestors(path) if above in given and above not in present]
         return ordered(chosen), disputed
+
+    def for_receiver(self, path, given, present):
+        # type: (str, dict[str, Entry], dict[str, Entry]) -> Entry
+        """If the receiver's tree belongs to another account, such as www-data for apache, its files do too."""
+        entry = copy.copy(given.get(path) or Entry(path))
+        entry.stamp, entry.is_adapted = "", False
+        top = ([above for above in ancestors(path) if above in self.trees] + [path])[0]
+        ours, theirs = given.get(top) or Entry(top), present.get(top) or Entry(top)
+        if ours.uid and theirs.uid and entry.user == ours.user:
+            entry.user, entry.uid = theirs.user, theirs.uid
+        if ours.gid and theirs.gid and entry.group == ours.group:
+            entry.group, entry.gid = theirs.group, theirs.gid
+        return entry
 
     def unresolved(self, disputed):
         # type: (list[str]) -> list[str]

@@ -204,8 +204,7 @@ class Restoration:
             return
         # The administrator may have removed it.
         if self.options.command == "update" and not current and (ours or not os.path.isdir(os.path.dirname(path))):
-            if not is_within(path, self.options.queues):
-                return
+            return
         os.makedirs(os.path.dirname(path), exist_ok=True)
         if member.isdir():
             if not current:
@@ -218,12 +217,7 @@ class Restoration:
             draft = directory + "/draft"
             self.unpack(archive, member, draft)
             wanted = fingerprint(draft)
-            if current and wanted == ours:
-                return
-            if self.may_be_anothers(path, draft):
-                # With a fenced giver no copy follows, so this is the only word of the difference.
-                if current != wanted:
-                    self.kept.append(path)
+            if (current and wanted == ours) or self.may_be_anothers(path, draft):
                 return
             if current != wanted:
                 may_go = current == ours if ours else replaces and current != DIRECTORY
@@ -269,7 +263,6 @@ class Restoration:
                 continue
             if self.is_safe(path) and path not in self.busy and fingerprint(path) == ours:
                 if self.may_be_anothers(path, path):
-                    self.kept.append(path)
                     continue
                 self.set_aside(path)
                 os.remove(path)
@@ -299,7 +292,6 @@ def parser() -> argparse.ArgumentParser:
     result.add_argument("--shared", type=str.splitlines, default=[], help="the mount points of the shared storage")
     result.add_argument("--common", type=str.splitlines, default=[], help="the trees that other services use too")
     result.add_argument("--written", type=str.splitlines, default=[], help="the files that only this one has open")
-    result.add_argument("--queues", type=str.splitlines, default=[], help="further trees for `update`")
     result.add_argument("--bash", action="store_true", help="the old /bin/sh was bash")
     return result
 
@@ -312,7 +304,7 @@ def main(arguments: List[str]) -> None:
         if options.command == "make":
             work.make(*options.subjects)
         elif options.command == "update":
-            known = {**work.ledger.trees, **dict.fromkeys(options.queues, True)}
+            known = work.ledger.trees
             os.makedirs(STATE, mode=0o700, exist_ok=True)
             # A hard link refers to an earlier member, so a pipe would not do.
             with tempfile.TemporaryFile(dir=STATE) as received:

@@ -8,7 +8,7 @@ import stat
 from node_text import LONGEST_PATH, TEXT_LIMIT, expanded, is_printable, ordered, read, tokens
 from old_accounts import Accounts
 from old_files import walk
-from old_logs import LOG_DIRECTORY, has_only_logs, is_log
+from old_logs import LOG_DIRECTORY, Logs  # noqa: F401
 from old_packages import BASE, Packages  # noqa: F401
 from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, INIT_FUNCTIONS, RUNTIME, SYSTEM, ancestors, is_within, own_tree
 
@@ -20,8 +20,7 @@ PATH_LIMIT = 20000
 LINK_LIMIT = 20
 # In bytes. A larger file on the shared storage is taken for data.
 SETTINGS_LIMIT = 1 << 16
-# In bytes. A lock file has at most a pid and a host's name.
-LONGEST_LOCK = 64
+LOCK_NAME = re.compile(r".*[/._-](lock|lck|pid)$")
 DATA_DIRECTORIES = ["/srv", "/var/cache", "/var/lib", "/var/local", "/var/spool", "/var/tmp"]
 UNFOLLOWED = "files, packages and accounts that the rest would lead to may be missing"
 PROGRAM_DIRECTORIES = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"]
@@ -48,23 +47,26 @@ def may_become_data(path):
     parent = os.path.dirname(path)
     if os.path.exists(path) or not os.path.isdir(parent) or not is_printable(path) or re.search(r"[$*?%]", path):
         return False
-    if [kind for kind in (RUNTIME, ENDPOINT, DISTRIBUTION, SETTINGS) if kind.match(path)] or has_only_logs(path, []):
+    if [kind for kind in (RUNTIME, ENDPOINT, DISTRIBUTION, SETTINGS) if kind.match(path)]:
         return False
-    return not COMMON.match(parent) or parent in DATA_DIRECTORIES
+    return not COMMON.match(parent) or parent in DATA_DIRECTORIES + [LOG_DIRECTORY]
 
 
 def is_temporary_data(path):
     # type: (str) -> bool
-    """Whether a file in /tmp that is open for writing is more than a log, a lock or the JVM's counters."""
-    if not os.path.isfile(path) or is_log(path) or path.startswith("/tmp/hsperfdata_"):
+    """Whether a path in /tmp is more than a lock or the JVM's counters. Data may be small, or called like a log."""
+    if not path.startswith("/tmp/") or path.startswith("/tmp/hsperfdata_"):
         return False
-    return os.path.getsize(path) > LONGEST_LOCK
+    if os.path.isfile(path):
+        return not (LOCK_NAME.match(path) and re.match(r"\s*\d*\s*$", read(path)))
+    return os.path.isdir(path)
 
 
 class Needs:
-    def __init__(self, packages, shared, foreign):
-        # type: (Packages, list[str], list[str]) -> None
+    def __init__(self, packages, logs, shared, foreign):
+        # type: (Packages, Logs, list[str], list[str]) -> None
         self.packages = packages
+        self.logs = logs
         self.shared = shared
         self.foreign = foreign
         self.accounts = Accounts()
@@ -108,11 +110,13 @@ class Needs:
             self.cut("more than %d %s" % (limit, subject), loss)
         return words[:limit]
 
-    def resolve(self, path):
-        # type: (str) -> str
+    def resolve(self, path, may_be_data=False):
+        # type: (str, bool) -> str
         """Keeps the site's own links on the way. RHEL's /etc/init.d is a link, but the name that all systems know."""
         for _ in range(LINK_LIMIT):
             path = "/" + os.path.normpath(path).lstrip("/")
+            if may_be_data and not is_within(path, self.shared + self.foreign) and is_temporary_data(path):
+                self.temporary.append(path)
             if os.path.realpath("/etc/init.d") == os.path.realpath("/etc/rc.d/init.d"):
                 path = re.sub(r"^/etc/rc\.d/init\.d/", "/etc/init.d/", path)
             if is_within(path, self.foreign) or (SYSTEM.match(path) and not path.startswith("/etc/alternatives/")):
@@ -157,10 +161,11 @@ class Needs:
             self.cut("its files name more than %d paths" % PATH_LIMIT)
             return
         self.seen[key] = True
-        path = self.resolve(given)
+        is_named = source == "" or source in self.named_by
+        path = self.resolve(given, is_named)
         if COMMON.match(path):
             return
-        if (source == "" or source in self.named_by) and path not in self.named_by:
+        if is_named and path not in self.named_by:
             self.named_by[path] = source or ""
             self.scanned.pop(path, None)
         is_program = os.path.isfile(path) and os.access(path, os.X_OK)
@@ -174,7 +179,9 @@ class Needs:
                     self.edited[path] = None
             if is_program and not BASE.match(self.packages.owner(path)) and re.search("bin/|libexec/", given):
                 self.programs[os.path.normpath(given)] = True
-        elif RUNTIME.match(path) or not may_hold_data(path) or has_only_logs(path, self.shared + self.foreign):
+        elif self.logs.has_only_logs(path, self.shared + self.foreign):
+            self.place(path)
+        elif RUNTIME.match(path) or not may_hold_data(path):
             self.place(path)
             if path in self.named_by and may_become_data(path):
                 self.expected[path] = None
@@ -243,8 +250,8 @@ class Needs:
         pairs = [fact.split(" ", 1) for fact in facts]
         has_own_binary = bool([path for kind, path in pairs if kind == "program" and not self.is_packaged(path)])
         for kind, value in pairs:
-            if kind in ("state", "output") and value.startswith("/tmp/") and not is_within(value, self.shared):
-                self.temporary += is_temporary_data(value) and [value] or []
+            if kind in ("state", "output", "argument") and value.startswith("/tmp/"):
+                self.resolve(value, True)
             elif kind == "uid":
                 self.accounts.add(int(value), 0)
             elif kind == "gid":
@@ -272,7 +279,7 @@ class Needs:
 
     def keep_journal(self, path):
         # type: (str) -> None
-        """A program reads no log back, so one that it has open for that is data, and so may be those beside it."""
+        """For a file that is open and no mere log. Its earlier parts may lie beside it."""
         if not os.path.isfile(path) or is_within(path, self.shared):
             return
         if path.startswith(LOG_DIRECTORY + "/"):
@@ -310,13 +317,15 @@ class Needs:
     def output(self, path):
         # type: (str) -> None
         """A file that is open only for writing may be a journal with the application's data, whatever its name."""
-        if RUNTIME.match(path) or has_only_logs(path, []):
+        if RUNTIME.match(path) or self.logs.has_only_logs(path, []):
             self.place(path)
-        elif LOGS.match(path) and not path.startswith(LOG_DIRECTORY + "/"):
+            return
+        if LOGS.match(path) and not path.startswith(LOG_DIRECTORY + "/"):
             self.name(path)
         else:
             self.name(path, True)
             self.state.append(path)
+        self.keep_journal(path)
 
     def follow(self):
         # type: () -> None

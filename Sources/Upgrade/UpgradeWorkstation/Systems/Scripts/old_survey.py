@@ -15,6 +15,7 @@ from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, names_i
 from node_text import expanded, mentions, secrets_in  # isort: skip
 from old_accounts import owners_of
 from old_files import UNLIMITED, foreign_mounts, loose_mounts, owner, size, version, walk, worth_saving
+from old_logs import Logs
 from old_needs import Needs
 from old_packages import Packages
 from old_processes import Processes
@@ -69,6 +70,7 @@ class Survey:
     def __init__(self, request):
         # type: (dict[str, list[str]]) -> None
         self.packages = Packages()
+        self.logs = Logs(self.packages)
         self.processes = Processes()
         self.foreign = foreign_mounts()
         self.shared = [self.real(path) for path in request.get("skip", [])]
@@ -106,7 +108,7 @@ class Survey:
         # type: (dict[str, list[str]]) -> Needs
         """What only a running service shows stays in `service`, which may have it from an earlier survey."""
         mounts = [self.real(path) for path in service.get("mount", [])]
-        needs = Needs(self.packages, self.shared, [path for path in self.foreign if path not in mounts])
+        needs = Needs(self.packages, self.logs, self.shared, [path for path in self.foreign if path not in mounts])
         for value in service.get("value", []):
             if value.startswith("/"):
                 needs.name(value, True, "")
