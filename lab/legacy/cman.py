@@ -140,6 +140,9 @@ class Cman:
         command = [str(self._program), "node", "--json", "--config", self._path, "--name", self.host.name]
         if dialect := DIALECTS.get(self.generation):
             command += ["--dialect", dialect, "--state", "/var/lib/corosync"]
+            # The program can be that of an earlier release, which takes any id and lacks the option.
+            usage = subprocess.run([self._program, "node", "--help"], capture_output=True, text=True, check=False)
+            command += [option for option in ["--without-checkpoints"] if option in usage.stdout]
         with (self.host.disk / NODE_LOG).open("a") as log:
             process = subprocess.Popen(
                 [*self.host.enter, *command], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True

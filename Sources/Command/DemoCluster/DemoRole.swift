@@ -20,7 +20,7 @@ package enum DemoRole {
     /// The command line of `ringbridge`.
     var arguments: [String] {
         switch self {
-        case .node(let file): ["node", "--config", file]
+        case .node(let file): ["node", "--without-checkpoints", "--config", file]
         case .bridge(let file): ["bridge", "--until-input-ends", "--config", file]
         case .decoder(let file): ["decode", "-T", "ndjson", file]
         case .crossingCheck(let file, nil): ["decode", "-z", "crossing", file]

@@ -58,6 +58,14 @@ struct NodeSubcommand: ParsableCommand {
     )
     var filter: QuorumFilter.Rule?
 
+    @Flag(
+        help: ArgumentHelp(
+            "State that nothing in this ring of openais or corosync 1 uses checkpoints (CKPT).",
+            discussion: "Otherwise this member needs the highest id, or the others could lose their checkpoints."
+        )
+    )
+    var withoutCheckpoints = false
+
     @Flag(help: "Write events as JSON lines.")
     var json = false
 
@@ -78,6 +86,7 @@ struct NodeSubcommand: ParsableCommand {
             return ring
         }
         var configuration = try NodeConfiguration(contentsOf: config, name: name, dialect: ring)
+        if !withoutCheckpoints, let refusal = configuration.threatToCheckpoints { throw refusal }
         if let state {
             guard case .totem = configuration.side else {
                 throw ValidationError("--state: a legacy member has no state to save; remove the option")

@@ -26,7 +26,8 @@ final class NodeUnderTest {
         self.folder = folder
         let path = try folder.write("\(name).yaml", configuration)
         let command =
-            environment + (host?.enterNetwork ?? []) + [BuiltProgram.path, "node", "--config", path] + options
+            environment + (host?.enterNetwork ?? []) + [BuiltProgram.path, "node", "--config", path]
+            + ["--without-checkpoints"] + options
         client = try NodeClient(executable: "/usr/bin/env", arguments: command, log: "\(folder.path)/\(name).log")
     }
 

@@ -174,4 +174,13 @@ import WireFormat
         let error = #expect(throws: ConfigurationError.self) { try totem(text + rest, in: folder) }
         #expect(error?.problem.contains(problem) == true, "\(error.map(String.init(describing:)) ?? "")")
     }
+
+    @Test(arguments: ["openais-0.80", "corosync-1", "corosync-2", "corosync-3"], [1, 5, 9])
+    func onlyTheHighestIDIsSafeBesideCheckpoints(dialect: String, id: Int) throws {
+        let folder = try TemporaryFolder()
+        let nodes = [1, 9, 5].map { "{ id: \($0), address: 127.0.0.\($0) }" }.joined(separator: ", ")
+        let text = "protocol: corosync\ndialect: \(dialect)\ncluster: a\nid: \(id)\nnodes: [\(nodes)]\n"
+        let node = try NodeConfiguration(contentsOf: try folder.write("node.yaml", text), name: nil)
+        #expect((node.threatToCheckpoints != nil) == (id < 9 && ["openais-0.80", "corosync-1"].contains(dialect)))
+    }
 }

@@ -169,7 +169,7 @@ final class RingbridgeMember: RingMember {
         child = try host.start(
             "node \(node)",  // Real-time priority, like the daemons, so that load cannot make it miss the token.
             ["chrt", "--rr", "1", Ringbridge.program, "node", "--config", file, "--name", "node\(node)"]
-                + ["--dialect", configuration.dialect.name]
+                + ["--dialect", configuration.dialect.name, "--without-checkpoints"]
         )
         try child.write("join \(RingUnderTest.group)")
     }
