@@ -68,9 +68,10 @@ struct DecodeCommand: ParsableCommand {
     func run() throws {
         if listsInterfaces { return try listInterfaces() }
         for path in self.input.files { try MisplacedFile.refuseAsCapture(at: path) }
-        if output.decrypt, let file = output.file, file != "-" {
+        if let file = output.file, file != "-" {
             let captures = self.input.paths.map { $0 == "-" ? "/dev/stdin" : $0 }
             try NewFile.refuse(file, ifItIsOneOf: captures + self.keys.files + [configuration].compactMap(\.self))
+            try PacketFile.check(file)
         }
         let bridge = try configuration.map { try CapturedBridge(contentsOf: $0) }
         let keys = try keys.load() + (bridge?.keys ?? [])

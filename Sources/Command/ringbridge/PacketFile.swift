@@ -1,6 +1,7 @@
 import ArgumentParser
 import Captures
 import Dissection
+import Glibc
 import Reporting
 
 /// The file of `decode -w`: pcapng if its name ends in .pcapng or several interfaces are captured, and otherwise pcap.
@@ -9,6 +10,9 @@ final class PacketFile {
         case pcap(CaptureWriter)
         case pcapng(PcapngWriter)
     }
+
+    /// The first four bytes of pcap, with microseconds and with nanoseconds, and of pcapng.
+    private static let magics: [UInt32] = [0xA1B2_C3D4, 0xA1B2_3C4D, 0x0A0D_0D0A]
 
     private let path: String
     private let source: any PacketSource
@@ -21,6 +25,23 @@ final class PacketFile {
         self.path = path
         self.source = source
         self.decrypts = decrypts
+    }
+
+    /// Refuses to overwrite anything but a capture or an empty file. A pipe or /dev/null holds nothing to lose.
+    static func check(_ path: String) throws {
+        var status = stat()
+        guard stat(path, &status) == 0 else { return }
+        let kind = status.st_mode & S_IFMT
+        guard kind == S_IFBLK || kind == S_IFREG && status.st_size > 0 else { return }
+        let file = Glibc.open(path, O_RDONLY | O_CLOEXEC)
+        defer { if file >= 0 { close(file) } }
+        var magic: UInt32 = 0
+        if file >= 0, read(file, &magic, 4) == 4, magics.contains(magic) || magics.contains(magic.byteSwapped) {
+            return
+        }
+        throw ValidationError(
+            "-w \(path): the file exists and is not a capture, so it is not overwritten; name another file".visible
+        )
     }
 
     func write(_ packet: CapturedPacket, _ dissection: Dissection) throws {
