@@ -124,6 +124,21 @@ import Testing
         #expect(conversion.report.contains("`ringbridge upgrade` does not move it"))
     }
 
+    @Test(arguments: 1...3, 1...10) func noTwoGroupsOfNodesCanStartWithQuorum(votes: Int, expected: Int) throws {
+        let text = Sample(settings: "<cman expected_votes='\(expected)'/>").text
+            .replacing("nodeid=", with: "votes='\(votes)' nodeid=")
+        let conversion = try ClusterConversion(
+            text: text,
+            file: "cluster.conf",
+            bridge: BridgeRequest(),
+            request: ConversionRequest()
+        )
+        let ring = try CorosyncConf(text: conversion.files[.corosyncConf, default: ""], file: "corosync.conf")
+        let isSafe = 2 * (expected / 2 + 1) > 3 * votes
+        #expect(Int(ring.expectedVotes) == (isSafe ? expected : 3 * votes))
+        #expect(conversion.differences.contains { $0.summary.contains("is dropped") } == !isSafe)
+    }
+
     @Test func fencingTakesOverFromTheQuorumDiskOfTwoNodes() throws {
         let disk = """
             <cman expected_votes='3'/><quorumd label='q' min_score='2'><heuristic program='ping -c 1 -w1 gw'/>

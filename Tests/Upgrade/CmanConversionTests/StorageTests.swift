@@ -37,6 +37,18 @@ import Testing
         #expect(sample.refusal().contains("with lock_nolock in /etc/fstab, GFS2 at /www"))
     }
 
+    @Test(arguments: ["", "noatime", "noatime,lockproto=lock_dlm"])
+    func aCloneInsistsOnLocksIfNobodyHasReadTheSuperblock(options: String) throws {
+        let attribute = options.isEmpty ? "" : "options='\(options)'"
+        var sample = Sample.service(
+            "<clusterfs name='w' device='/dev/sdb' mountpoint='/www' fstype='gfs2' \(attribute)/>"
+        )
+        sample.request.storage.mounts = HostStorage.mounts(in: "/dev/sdc /backup gfs2 ro")
+        let lists = try CIBElements(sample.converted()).values(of: "options").map { $0.split(separator: ",") }
+        #expect(lists.map { $0.count { $0 == "lockproto=lock_dlm" } } == [1, 1])
+        #expect(lists.joined().contains("ro") && lists.joined().contains("noatime") == !options.isEmpty)
+    }
+
     @Test func aClusterWithGFS2GetsAnotherName() throws {
         func name(_ sample: Sample) throws -> String {
             String(try #require(try sample.converted().files[.corosyncConf]?.firstMatch(of: /cluster_name: (.*)/)).1)
@@ -101,7 +113,8 @@ import Testing
         let conversion = try sample.converted()
         let cib = try CIBElements(conversion)
         #expect(cib.values(of: "activation_mode") == ["shared", "exclusive", "exclusive"])
-        #expect(cib.values(of: "options") == ["noatime"] && cib.values(of: "device").contains("-U 1-2"))
+        #expect(Set(cib.values(of: "options")) == ["lockproto=lock_dlm", "noatime,lockproto=lock_dlm"])
+        #expect(cib.values(of: "device").contains("-U 1-2"))
         #expect(
             cib.orders.isSuperset(of: ["gfs2-srv-my_site-clone < gfs2-srv-my_site-logs-clone", "locking-clone < b"])
         )

@@ -6,6 +6,14 @@ package enum UnlockedGFS2 {
         "give it \(sharedProtocol), a lock table and a journal for each node, "
         + "or move its data to an <fs> with ext4 or XFS"
 
+    /// For a file system whose superblock nobody has read. The option overrides the superblock, so the kernel either
+    /// mounts it with locks, or refuses it for lack of a lock table (init_names in fs/gfs2/ops_fstype.c).
+    static func requiringLocks(_ options: String?) -> String {
+        let locks = "lockproto=\(sharedProtocol)"
+        let given = (options ?? "").split(separator: ",").map(String.init)
+        return (given.contains(locks) ? given : given + [locks]).joined(separator: ",")
+    }
+
     /// The mount option that turns the DLM off, if any.
     package static func option(among options: String) -> String? {
         options.split { $0 == "," || $0.isWhitespace }.map(String.init).first {

@@ -192,12 +192,22 @@ struct RingTranslation {
         }
         let total = conf.nodes.reduce(0) { $0 + UInt32($1.votes) }
         guard conf.expectedVotes != total else { return [provider] }
-        let risk = conf.expectedVotes < total ? ", because it permits a split brain" : ""
+        // corosync raises the expected votes only once it has seen more, so the setting counts after a cold start.
+        guard 2 * (conf.expectedVotes / 2 + 1) > total else {
+            log.note(
+                .downtime,
+                line,
+                "expected_votes \(conf.expectedVotes) is dropped, because two groups of nodes could each start with "
+                    + "quorum: after a cold start, services now wait for \(total / 2 + 1) of the \(total) votes, "
+                    + "unless you run `corosync-quorumtool -e VOTES` while the other nodes are off"
+            )
+            return [provider]
+        }
         log.note(
             .task,
             line,
             "expected_votes stays \(conf.expectedVotes), although the nodes have \(total) votes; "
-                + "remove it unless that is intended\(risk)"
+                + "remove it unless that is intended"
         )
         return [provider, "expected_votes: \(conf.expectedVotes)"]
     }

@@ -84,7 +84,7 @@ struct StorageNotes {
         guard !host.isMeasured else { return }
         let text =
             "check that `tunegfs2 -l` shows \(UnlockedGFS2.sharedProtocol) for each GFS2: "
-            + "with lock_nolock, its clone would destroy it"
+            + "its clone insists on that, and cannot mount a file system without a lock table"
         log.note(.manualStep, nil, text)
     }
 

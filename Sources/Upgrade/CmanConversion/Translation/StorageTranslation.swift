@@ -258,7 +258,7 @@ struct StorageTranslation {
             renaming.device(for: device, uuids: host.uuids),
             at: directory,
             type: "gfs2",
-            options: options
+            options: host.isMeasured ? options : UnlockedGFS2.requiringLocks(options)
         )
     }
 
