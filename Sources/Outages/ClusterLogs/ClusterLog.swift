@@ -60,6 +60,8 @@ public struct LogHost: Sendable, Hashable {
     public var hasRingLines = false
     /// Whether its logs include lines of Pacemaker's controller or of rgmanager.
     public var hasManagerLines = false
+    /// Whether its logs include lines of pmxcfs, which shows Proxmox VE.
+    package var hasProxmoxLines = false
 
     public init(name: String, node: UInt32?, first: Int64, last: Int64, clock: Int = 0) {
         self.name = name

@@ -152,6 +152,16 @@ import Testing
         #expect(missing.allSatisfy(report.calm.contains))
     }
 
+    @Test(arguments: [0, 3], ["crmd", "fir crmd"]) func proxmoxIsNotAskedForPacemaker(time: Int, without: String) throws
+    {
+        let line = ["\(time) elm pmxcfs[7]: [dcdb] notice: members: 1/7, 2/8"]
+        let others = Self.healthy.filter { !$0.contains(without) }
+        let report = try ChainTests.analysis(time == 0 ? line + others : others + line).report()
+        // Lines of Pacemaker on another node show that the cluster has it after all.
+        #expect(report.end.missing == (without == "crmd" ? [] : ["the lines of Pacemaker's controller from fir"]))
+        #expect(report.end.verdict == .unknown)
+    }
+
     @Test(arguments: [
         "corosync[9]: [TOTEM ] A new membership (1.d) was formed. Members joined: 2",
         "crmd[5]: notice: Node fir state is now member",

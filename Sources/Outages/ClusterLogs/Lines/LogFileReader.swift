@@ -277,6 +277,7 @@ struct LogFileReader {
     ) -> Int {
         var reading = read
         if !stream.hasManagerLines, line.isOfResourceManager { stream.hasManagerLines = true }
+        if case .pmxcfs = line.program { stream.hasProxmoxLines = true }
         if case .corosync = line.program { stream.hasRingLines = true }
         if case .kernel = line.program, reading.isOfCluster { stream.hasRingLines = true }
         if case .systemd = line.program { stream.hasSystemdLines = true }

@@ -3,6 +3,8 @@ enum Program {
     case corosync, qdevice, pacemaker, sbd, systemd, kernel, watchdog, cman, ringbridge, other
     /// dpkg, dnf, yum or zypper.
     case packages
+    /// The cluster file system of Proxmox VE. No rule reads its lines.
+    case pmxcfs
     /// A resource agent, whose tag is `AGENT(RESOURCE)`.
     case agent(tag: Cursor)
 
@@ -36,6 +38,8 @@ enum Program {
                 .cman
             } else if tag.starts(with: "ringbridge") {
                 .ringbridge
+            } else if tag.equals("pmxcfs") {
+                .pmxcfs
             } else if tag[tag.count - 1] == UInt8(ascii: ")"), !tag.starts(with: "(") {
                 .agent(tag: tag)
             } else {
@@ -51,7 +55,7 @@ enum Program {
         case .systemd, .kernel: .system
         case .cman: .cman
         case .ringbridge: .ringbridge
-        case .packages, .other: .other
+        case .packages, .pmxcfs, .other: .other
         }
     }
 

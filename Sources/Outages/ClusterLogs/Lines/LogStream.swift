@@ -47,6 +47,7 @@ struct LogStream {
     var hasSystemdLines = false
     var hasRingLines = false
     var hasManagerLines = false
+    var hasProxmoxLines = false
     /// Whether the times are made up, and give only the order.
     var isUndated = false
     private(set) var isNewestFirst = false

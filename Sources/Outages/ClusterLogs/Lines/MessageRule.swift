@@ -159,7 +159,7 @@ struct MessageRule: Sendable {
             reading.kinds = agentError(body, tag: tag).map { [$0] } ?? []
             reading.level = reading.kinds.isEmpty ? .info : .error
             return reading
-        case .other: return reading
+        case .pmxcfs, .other: return reading
         }
         let rules = table.rules[Int(body[0])]
         let absentPairs = ~body.pairs

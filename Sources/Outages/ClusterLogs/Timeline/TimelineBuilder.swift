@@ -130,6 +130,7 @@ struct TimelineBuilder {
             log.hosts[host].hasSystemdLines = hosts[host].streams.contains { streams[$0].hasSystemdLines }
             log.hosts[host].hasRingLines = hosts[host].streams.contains { streams[$0].hasRingLines }
             log.hosts[host].hasManagerLines = hosts[host].streams.contains { streams[$0].hasManagerLines }
+            log.hosts[host].hasProxmoxLines = hosts[host].streams.contains { streams[$0].hasProxmoxLines }
             log.hosts[host].isNodeAssumed = hosts[host].isNodeAssumed
             log.hosts[host].clock = offset.group
             log.hosts[host].correction = offset.ahead

@@ -35,7 +35,10 @@ struct Coverage {
         }
         let isOfCman = diagnosis.wording.isOfCman
         require(isOfCman ? "cman's lines" : "corosync's lines", in: \.hasRingLines)
-        require(isOfCman ? "rgmanager's lines" : "the lines of Pacemaker's controller", in: \.hasManagerLines)
+        // Proxmox VE has a manager of its own, whose lines no rule reads.
+        if log.hosts.contains(where: \.hasManagerLines) || !log.hosts.contains(where: \.hasProxmoxLines) {
+            require(isOfCman ? "rgmanager's lines" : "the lines of Pacemaker's controller", in: \.hasManagerLines)
+        }
         let eventsOfHost = Dictionary(grouping: log.events, by: \.host)
         require("earlier lines") { !Self.beginsWithReturn(eventsOfHost[$0.name] ?? []) }
         if log.isUndated { gaps.append("the same lines with their times") }
