@@ -37,7 +37,8 @@ async def prepare(cluster: Guests, node: Machine, package: Path) -> None:
 async def preflight(cluster: Guests) -> None:
     cluster.recorder.event(CLUSTER, Kind.NOTE, "preflight checks")
     await cluster.on_all(lambda node: node.run(_INSTALL), cluster.nodes[1:])
-    await cluster.on_all(lambda node: node.run(f"ringbridge check {_FILES} --network"))
+    # Status 3: no old node has the new scheduler.
+    await cluster.on_all(lambda node: node.run(f"ringbridge check {_FILES} --network || [ $? = 3 ]"))
     await cluster.nodes[0].run(f"nice ringbridge rehearse {_FILES} --seeds 1")
 
 

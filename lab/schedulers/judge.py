@@ -106,7 +106,7 @@ def check(program: Path, cib: ET.Element, old: Pacemaker, new: Pacemaker) -> lis
         result = subprocess.run(
             [program, *arguments, "--cib", "cib.xml"], cwd=old.work, capture_output=True, text=True, check=False
         )
-        if result.returncode not in (0, 1):
+        if result.returncode not in (0, 1, 3):
             return f"{arguments[0]} exited with {result.returncode}: {result.stderr.strip()}"
     return [entry for entry in json.loads(result.stdout)["checks"] if entry["verdict"] == "fail"]
 

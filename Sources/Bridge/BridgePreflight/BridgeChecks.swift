@@ -40,7 +40,10 @@ extension UpgradeReport {
         guard let cib else {
             let names = services.all.isEmpty ? "no service" : Phrase.shortList(services.all.map(\.name))
             let summary = "not checked against Pacemaker; rgmanager has \(names)"
-            return results.append(.note(nil, summary, remedy: "pass Pacemaker's CIB with --cib").about("services"))
+            // The bridge starts before Pacemaker does, and does not depend on it.
+            goal = "the start of the bridge"
+            let finding = Finding(.notice, about: "services", summary, remedy: "pass Pacemaker's CIB with --cib")
+            return results.append(finding.omitting(.leftOut("Pacemaker's CIB")))
         }
         var upgraded = settings.nodes.filter { cib.isOnline($0.id) }
         if upgraded.isEmpty {

@@ -51,7 +51,8 @@ package struct HostChecks {
         }
         guard local.seat != nil || local.node != nil else {
             let summary = "the key and the addresses are not checked, because this is neither of the two hosts"
-            return findings + [.note(nil, summary, remedy: "repeat the check on \(pair.first.name)")]
+            let finding = Finding.note(nil, summary, remedy: "repeat the check on \(pair.first.name)")
+            return findings + [finding.omitting(.unchecked("the standby's key and addresses"))]
         }
         do {
             _ = try local.seat(in: pair, at: settings.place)

@@ -263,10 +263,18 @@ struct AnalyzeCommand: ParsableCommand {
         return cluster(of: conf)
     }
 
+    /// By ring or link number.
+    private static func addresses(of node: CorosyncConf.Node, in conf: CorosyncConf) -> [IPAddress?] {
+        let numbers: [Int] = conf.transport == .knet ? conf.linkNumbers : Array(node.addresses.indices)
+        var addresses = [IPAddress?](repeating: nil, count: (numbers.last ?? 0) + 1)
+        for (number, text) in zip(numbers, node.addresses) { addresses[number] = IPAddress(text) }
+        return addresses
+    }
+
     private static func cluster(of conf: CorosyncConf) -> ClusterDescription {
         var cluster = ClusterDescription(
             nodes: conf.nodes.map {
-                .init(id: $0.id, name: $0.pacemakerName, addresses: $0.addresses.map { IPAddress($0) }, votes: $0.votes)
+                .init(id: $0.id, name: $0.pacemakerName, addresses: addresses(of: $0, in: conf), votes: $0.votes)
             }
         )
         cluster.ports = conf.networks.map(\.port)

@@ -15,15 +15,17 @@ struct CheckCommand: ParsableCommand {
         commandName: "check",
         abstract: "Run the preflight checks for a rolling upgrade.",
         discussion: """
-            Checks Pacemaker's configuration against a release, which needs only the CIB. With --old and --new, it \
+            Checks corosync.conf and Pacemaker's configuration against a release. With --old and --new, it \
             also checks the two corosync.conf files of an upgrade with the relay: run that as root on a node before \
             the first one is upgraded. With --config, it checks bridge.yaml before the bridge starts. \
             It changes nothing, and sends no packets without --network. Exit status: 0 \
-            the upgrade can begin, 1 a check failed, 2 a file or an argument cannot be used. See \
+            the upgrade can begin, 1 a check failed, 2 a file or an argument cannot be used, 3 no check failed, \
+            but something was not checked. See \
             \(Documentation.path("docs/reference/preflight.md")).
 
             Examples:
-              ringbridge check --cib cib.xml --release rhel-9
+              ringbridge check --old corosync.conf --cib cib.xml --release rhel-9
+              ringbridge check --old corosync.conf --pacemaker none --release debian-13
               ringbridge check --old /etc/corosync/corosync.conf --new corosync3.conf
               ringbridge check --config bridge.yaml --cib cib.xml --network
             """
@@ -70,13 +72,16 @@ struct CheckCommand: ParsableCommand {
     var json = false
 
     func validate() throws {
+        guard target.hasPacemaker || old != nil && pacemaker.cib == nil else {
+            throw ValidationError("--pacemaker none needs --old, and excludes --cib")
+        }
         guard keepsConfiguration else {
             return try UpgradeFiles.validate(
                 old: old,
                 new: new,
                 config: config,
                 forRelay: target.given + [corosync.given],
-                alternative: "; if corosync.conf stays as it is, pass --cib and --release"
+                alternative: "; if corosync.conf stays as it is, pass --release with --old, --cib or both"
             )
         }
         if let old { try MisplacedFile.refuse(at: old) }
@@ -98,20 +103,27 @@ struct CheckCommand: ParsableCommand {
                 try checkBridge(config ?? "")
             }
         print(json ? try report.json() : report.text, terminator: "")
-        throw ExitCode(report.hasFailed ? 1 : 0)
+        throw ExitCode(report.exitStatus)
     }
 
+    /// A workstation can have a CIB of its own.
+    private func readCIB() throws -> PacemakerCIB? { target.hasPacemaker ? try pacemaker.read() : nil }
+
     private func checkRolling() throws -> UpgradeReport {
-        let cib = try pacemaker.read()
+        let cib = try readCIB()
+        guard cib != nil || old != nil else {
+            throw ValidationError("no CIB can be read on this host: pass one with --cib, or corosync.conf with --old")
+        }
         let file = try old.map { (text: try ConfigurationFile.text(of: $0), path: $0) }
         var check = try RollingCheck(OldRing(file, cib: cib, stated: corosync.major), cib: cib, first: first)
         check.target = try target.read(for: cib)
         check.release = target.release
+        check.hasPacemaker = target.hasPacemaker
         return check.check()
     }
 
     private func checkRelay(_ old: String, _ new: String) throws -> UpgradeReport {
-        let cib = try pacemaker.read()
+        let cib = try readCIB()
         var plan = try PreflightInput(
             old: old,
             new: new,
@@ -122,10 +134,11 @@ struct CheckCommand: ParsableCommand {
         )
         plan.pacemakerTarget = try target.read(for: cib)
         plan.release = target.release
+        plan.hasPacemaker = target.hasPacemaker
         var report = plan.check()
         guard network else { return report }
         let skipped = Finding(.notice, about: "network", "not checked, because no relay would run with these files")
-        report.results += plan.relay.map(NetworkSurvey.run) ?? [skipped]
+        report.results += plan.relay.map(NetworkSurvey.run) ?? [skipped.omitting(.unchecked("the network"))]
         return report
     }
 

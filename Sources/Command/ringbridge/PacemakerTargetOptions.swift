@@ -7,7 +7,8 @@ struct PacemakerTargetOptions: ParsableArguments {
     @Option(
         name: .customLong("pacemaker"),
         help: ArgumentHelp(
-            "The Pacemaker of upgraded nodes, e.g. 3 or 2.1.7; by default that of the new tools.",
+            "The Pacemaker of upgraded nodes, e.g. 3 or 2.1.7; by default that of --release or of the new tools.",
+            discussion: "For a cluster without Pacemaker, pass none.",
             valueName: "version"
         )
     )
@@ -39,25 +40,22 @@ struct PacemakerTargetOptions: ParsableArguments {
     /// The values of all these options.
     var given: [String?] { [version, release, newRoot, oldRoot] }
 
+    var hasPacemaker: Bool { version != "none" }
+
     func validate() throws {
         if let release, let error = ReleaseName.error(in: release) {
             throw ValidationError("--release \(release): \(error)".visible)
         }
-        if let version, PacemakerVersion(version) == nil {
-            throw ValidationError("--pacemaker needs a version such as 3, 2.1 or 3.0.1.")
+        if let version, hasPacemaker, PacemakerVersion(version) == nil {
+            throw ValidationError("--pacemaker needs a version such as 3, 2.1 or 3.0.1, or none.")
         }
     }
 
     /// The target, with the tools that are available.
     func read(for cib: PacemakerCIB?) throws -> PacemakerTarget {
         guard let cib else {
-            if given.contains(where: { $0 != nil }) {
-                throw ValidationError(
-                    """
-                    --release, --pacemaker, --new-root and --old-root need a CIB, and none can be read on this host. \
-                    Pass one with --cib.
-                    """
-                )
+            guard newRoot == nil, oldRoot == nil else {
+                throw ValidationError("--new-root and --old-root need a CIB, and none was read. Pass one with --cib.")
             }
             return PacemakerTarget()
         }
@@ -74,9 +72,12 @@ extension PacemakerTarget {
         newRoot: String? = nil,
         for cib: PacemakerCIB
     ) throws {
-        let system = release.flatMap(SystemRelease.init(named:))
-        let announced: String? = version ?? (newRoot == nil ? system?.pacemaker : nil)
-        try self.init(version: announced.flatMap { PacemakerVersion($0) }, oldRoot: oldRoot, newRoot: newRoot, for: cib)
-        self.release = system
+        try self.init(
+            version: version.flatMap { PacemakerVersion($0) },
+            release: release.flatMap(SystemRelease.init(named:)),
+            oldRoot: oldRoot,
+            newRoot: newRoot,
+            for: cib
+        )
     }
 }

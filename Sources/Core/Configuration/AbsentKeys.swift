@@ -21,7 +21,7 @@ package final class AbsentKeys: Sendable {
                 "not checked: the key file \($0), which cannot be read on this host",
                 remedy: "the bridge does not start without it, so repeat the check as root on the bridge's host",
                 about: "keys"
-            )
+            ).omitting(.unchecked("the key"))
         }
         return (value, findings)
     }

@@ -28,7 +28,7 @@ public struct CorosyncConf: Sendable, Hashable {
         package var givenName: String?
         /// Its name; the address where none is given, as in corosync's own tools.
         public var name: String
-        /// `ring0_addr`, `ring1_addr` and so on: addresses or host names.
+        /// `ring0_addr`, `ring1_addr` and so on, as far as it has them: addresses or host names.
         public var addresses: [String]
         /// `quorum_votes`.
         public var votes: UInt32 = 1
@@ -36,7 +36,7 @@ public struct CorosyncConf: Sendable, Hashable {
         package var hasOwnID = true
         public var place: ConfigurationPlace
 
-        /// `ring0_addr`.
+        /// The address on the first ring or link.
         public var address: String { addresses.first ?? "" }
 
         /// What Pacemaker 2 and later call the node; nil if they fall back to `uname -n`.
@@ -54,6 +54,8 @@ public struct CorosyncConf: Sendable, Hashable {
     public var generation: TotemGeneration
     /// The networks, one for each `interface`; one with the defaults when there is none.
     public var networks = [TotemNetwork(port: TotemNetwork.defaultPort)]
+    /// With knet, the number of the link of each network. corosync needs no link 0, and allows gaps.
+    package internal(set) var linkNumbers = [0]
     /// `totem.rrp_mode` and related settings, with node id 0.
     public var redundantRing: RedundantRingConfiguration
     /// The knet settings; nil with another transport.
@@ -108,10 +110,13 @@ public struct CorosyncConf: Sendable, Hashable {
     package internal(set) var addressEntries: [Entry] = []
     /// Errors that left a value unknown: a default replaces the value, or the node is missing from `nodes`.
     package internal(set) var unread: [ConfigurationError] = []
-    /// Those of `unread` that are knet settings which corosync accepts, but Ringbridge's own engines do not.
-    package internal(set) var engineLimits: Set<ConfigurationError> = []
-    /// Errors in values that are known, but with which the daemon does not start.
+    /// Those of `unread` that concern the transport, the nodes or their votes.
+    package internal(set) var unreadMembership: [ConfigurationError] = []
+    /// Errors in values that are known, but with which a ring member that Ringbridge runs does not start.
     var conflicts: [ConfigurationError] = []
+    /// Why the daemon does not start with this file, on at least one of its nodes. For corosync 3, this is all that
+    /// `corosync -t` refuses in the file itself, and none of Ringbridge's own limits.
+    package internal(set) var refusals: [ConfigurationError] = []
     /// Quorum options that the daemon does not accept together.
     package internal(set) var quorumConflicts: [ConfigurationError] = []
 
@@ -141,6 +146,7 @@ public struct CorosyncConf: Sendable, Hashable {
             generation,
             knownIDs
         )
+        if generation == .corosync3 { refusals += Self.overlongLines(in: text, file: file) }
     }
 
     /// The defaults of `generation`, without nodes.

@@ -2,65 +2,117 @@ import Reporting
 import TotemWire
 import WireFormat
 
-/// Settings that the daemons reject although they have no effect on the wire. Without these checks, an administrator
-/// would find out only when corosync fails to start on a node that has already left the cluster. `corosync -t` is the
-/// reference.
+/// What the daemons refuse to start with. Without these rules, an administrator would find out only when corosync fails
+/// on a node that has already left the cluster. `corosync -t` is the reference, and `CorosyncAgreementTests` compares
+/// the two.
+///
+/// The rules read the lines as corosync does, because the other parts of the reader have Ringbridge's own limits. This
+/// file has those for the totem section as a whole.
 extension CorosyncConfReader {
-    /// Values that corosync 3 accepts, by path (coroparse.c:581@cs3, main_config_parser_cb).
-    private static let choices: KeyValuePairs<String, [String]> = [
-        "totem.ip_version": ["ipv4", "ipv6", "ipv4-6", "ipv6-4"],
-        "system.qb_ipc_type": ["native", "shm", "socket"],
-        "system.sched_rr": ["yes", "no"],
-        "system.move_to_root_cgroup": ["yes", "no", "auto"],
-        "system.allow_knet_handle_fallback": ["yes", "no"],
-    ]
+    /// Who does not start with a setting.
+    enum Reach {
+        case daemon
+        /// Also a ring member that Ringbridge runs.
+        case everyMember
+    }
+
+    /// `MINIMUM_TIMEOUT` and `MINIMUM_TIMEOUT_HOLD`, in milliseconds (totemconfig.c:77@cs3).
+    private static let leastTimeout: Int64 = 30
+    private static let leastHold: Int64 = 14
+    /// `TOTEM_PRIVATE_KEY_LEN_MIN`.
+    private static let leastKeySize = 128
 
     mutating func checkAsDaemon() {
         if let entry = totem.value("version") {
-            if entry.value != "2" { refuse(entry.place, "\(entry.line)\(entry.hint())", "write version: 2") }
+            if Int64(entry.value) != 2 {
+                refuse(entry.place, "\(entry.line)\(entry.hint())", "write version: 2", for: .everyMember)
+            }
         } else if generation >= .corosync2 {
-            refuse(totem.place, "a totem section that has no version", "add version: 2")
+            refuse(totem.place, "a totem section that has no version", "add version: 2", for: .everyMember)
         }
         if generation >= .corosync2, conf.transport == .udp, conf.clusterName == nil,
             !totem.sections.contains(where: { $0.value("mcastaddr") != nil || $0.value("broadcast")?.value == "yes" })
         {
-            refuse(totem.place, "multicast and neither mcastaddr nor cluster_name", "add one of them")
+            refuse(
+                totem.place,
+                "multicast and neither mcastaddr nor cluster_name",
+                "add one of them",
+                for: .everyMember
+            )
         }
         guard generation == .corosync3 else { return }
-        for (path, values) in Self.choices {
-            guard let entry = conf[path], !values.contains(entry.value) else { continue }
-            refuse(entry.place, "\(entry.line)\(entry.hint(values))", "use \(Phrase.list(values, conjunction: "or"))")
-        }
-        if !isOverKnet { checkWithoutKnet() }
+        require(totem.value("transport"), oneOf: ["knet", "udpu", "udp"])
+        require(totem.value("link_mode"), oneOf: ["passive", "active", "rr"])
+        checkLines()
+        checkEncryption()
+        checkLinks()
+        checkTimers()
     }
 
-    private mutating func checkWithoutKnet() {
-        for key in ["crypto_cipher", "crypto_hash", "secauth"] {
-            guard let entry = totem.value(key), !["none", "off"].contains(entry.value) else { continue }
-            refuse(entry.place, "\(entry.line) unless the transport is knet", "remove \(key), or use transport: knet")
+    /// totemconfig.c:542@cs3, totem_get_crypto.
+    private mutating func checkEncryption() {
+        let secauth = totem.value("secauth").flatMap { $0.value == "on" ? $0 : nil }
+        func source(of key: String) -> Entry? {
+            guard let entry = totem.value(key) else { return secauth }
+            return entry.value == "none" ? nil : entry
         }
-        for section in totem.sections where section.name == "interface" {
-            if conf.transport == .udpu, let entry = section.value("ttl"), entry.value != "1" {
-                refuse(entry.place, "\(entry.line) and transport udpu", "remove ttl, which is for multicast")
+        let cipher = source(of: "crypto_cipher")
+        let hash = source(of: "crypto_hash")
+        guard isOverKnet else {
+            for entry in (cipher == hash ? [cipher] : [cipher, hash]).compactMap(\.self) {
+                let remedy = "remove \(entry.key), or use transport: knet"
+                refuse(entry.place, "\(entry.line) unless the transport is knet", remedy, for: .everyMember)
             }
-            if let entry = section.value("knet_link_priority"), entry.value != "1" {
-                refuse(entry.place, "\(entry.line) unless the transport is knet", "remove it")
-            }
+            return
         }
-        // With udp the default is IPv4 only (totemconfig.c:915@cs3, totem_config_get_ip_version).
-        let order = conf.addressOrder
-        guard let node = conf.nodes.first(where: { IPAddress($0.address).map { !order.allows($0.family) } ?? false })
-        else { return }
-        let origin = totem.value("ip_version") == nil ? ", the default for udp" : ""
-        refuse(
-            node.place,
-            "ring0_addr: \(node.address) and ip_version: \(order.rawValue)\(origin)",
-            "set ip_version: \(order == .ipv4 ? "ipv6" : "ipv4") in the totem section"
-        )
+        if let cipher, hash == nil { refuse(cipher.place, "\(cipher.line) and no hash", "set crypto_hash: sha256") }
+        if hash != nil, totem.value("keyfile") == nil, let key = totem.value("key"),
+            key.value.utf8.count + 1 < Self.leastKeySize
+        {
+            refuse(key.place, "a key of fewer than \(Self.leastKeySize) bytes", "use a file from `corosync-keygen`")
+        }
+    }
+
+    /// totemconfig.c:311@cs3, totem_volatile_config_read, and totemconfig.c:380@cs3, totem_volatile_config_validate.
+    private mutating func checkTimers() {
+        let totem = totem
+        func number(_ key: String) -> Int64? { totem.value(key).flatMap { UInt32($0.value) }.map { Int64($0) } }
+        func given(_ key: String) -> Int64? { number(key).flatMap { $0 == 0 ? nil : $0 } }
+        let members = Int64(conf.nodeSections.count { $0.value("ring0_addr") != nil })
+        let token = (given("token") ?? 3000) + max(0, members - 2) * (number("token_coefficient") ?? 650)
+        let attempts = Double(given("token_retransmits_before_loss_const") ?? 4) + 0.2
+        let retransmit = given("token_retransmit") ?? Int64(Double(token) / attempts)
+        let join = given("join") ?? 50
+        let consensus = given("consensus") ?? Int64(Float(1.2 * Double(token)))
+        let timers: [(key: String, value: Int64?, least: Int64)] =
+            [
+                ("token", token, Self.leastTimeout), ("token_retransmit", retransmit, Self.leastTimeout),
+                ("hold", given("hold"), Self.leastHold), ("consensus", consensus, max(join, Self.leastTimeout)),
+            ] + ["join", "merge", "downcheck", "max_network_delay"].map { ($0, given($0), Self.leastTimeout) }
+        for (key, value, least) in timers {
+            guard let value, value < least else { continue }
+            let isDerived = given(key) == nil
+            refuse(
+                (totem.value(isDerived ? "token" : key) ?? totem.value("join"))?.place ?? totem.place,
+                "a \(key) timeout of \(value) ms\(isDerived ? ", which follows from token" : "")",
+                "\(isDerived ? "raise token, or " : "")set \(key) to at least \(least)"
+            )
+        }
+        if let entry = totem.value("token_warning"), number("token_warning") ?? 0 > 100 {
+            refuse(entry.place, entry.line, "write a percentage from 0 to 100")
+        }
+    }
+
+    mutating func require(_ entry: Entry?, oneOf values: [String], for reach: Reach = .daemon) {
+        guard let entry, !values.contains(entry.value) else { return }
+        let remedy = "use \(Phrase.list(values, conjunction: "or"))"
+        refuse(entry.place, "\(entry.line)\(entry.hint(values))", remedy, for: reach)
     }
 
     /// Records that the daemon does not start with `setting`.
-    private mutating func refuse(_ place: ConfigurationPlace, _ setting: String, _ remedy: String) {
-        conflict(place, "corosync does not start with \(setting)", remedy)
+    mutating func refuse(_ place: ConfigurationPlace, _ setting: String, _ remedy: String, for reach: Reach = .daemon) {
+        let error = ConfigurationError(place, "corosync does not start with \(setting)", remedy: remedy)
+        conf.refusals.append(error)
+        if reach == .everyMember { conf.conflicts.append(error) }
     }
 }

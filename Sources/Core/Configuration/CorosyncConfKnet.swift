@@ -79,8 +79,7 @@ extension CorosyncConfReader {
     /// Reads the knet settings (corosync.conf.5). Call it after reading the networks, which are knet's links.
     mutating func readKnet() {
         var settings = KnetSettings(token: conf.timers.token, links: conf.networks.count, place: totem.place)
-        let otherModels = ["lz4", "lz4hc", "lzo2", "lzma", "bzip2"]
-        if let model = choice("knet_compression_model", in: totem, ["none", "zlib", "zstd"], others: otherModels) {
+        if let model = choice("knet_compression_model", in: totem, ["none", "zlib", "zstd"]) {
             settings.isCompressed = model != "none"
         }
         if let name = choice("link_mode", in: totem, ["passive", "active", "rr"]),
@@ -89,16 +88,23 @@ extension CorosyncConfReader {
             settings.linkMode = mode
         }
         let interval = number("knet_pmtud_interval", in: totem, 1...86_400)
-        for link in settings.links.indices {
-            for section in conf.interfaces[link] ?? [] { read(section, into: &settings.links[link]) }
+        for (link, number) in conf.linkNumbers.enumerated() {
+            for section in conf.interfaces[number] ?? [] { read(section, into: &settings.links[link]) }
             if let interval { settings.links[link].timers.pathMTUInterval = .seconds(interval) }
         }
         settings.mtu = number("knet_mtu", in: totem, 576...65_535, zeroIsDefault: true).map { Int($0) }
         conf.knet = settings
+        guard conf.linkNumbers != Array(conf.linkNumbers.indices) else { return }
+        conflict(
+            root.section("nodelist")?.place ?? conf.file,
+            "the nodes use link \(Phrase.list(conf.linkNumbers.map { "\($0)" })), but for a ring that Ringbridge joins "
+                + "or builds, the links must be numbered from 0 without gaps",
+            "renumber them in the same way on all nodes"
+        )
     }
 
     private mutating func read(_ section: CorosyncSection, into link: inout KnetSettings.Link) {
-        _ = choice("knet_transport", in: section, ["udp"], others: ["sctp"])
+        _ = choice("knet_transport", in: section, ["udp"])
         if let priority = number("knet_link_priority", in: section, 0...255) { link.priority = UInt8(priority) }
         if let count = number("knet_pong_count", in: section, 1...127) {
             link.timers = KnetTimers(token: conf.timers.token, pongCount: Int(count))

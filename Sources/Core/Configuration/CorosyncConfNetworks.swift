@@ -30,20 +30,20 @@ extension CorosyncConfReader {
     mutating func readNetworks() {
         // Nodes with two addresses imply two networks, even without `interface` sections.
         let count = min(networkLimit, conf.nodes.map(\.addresses.count).max() ?? 1)
-        conf.networks = (0..<count).map { defaultNetwork($0) }
+        conf.networks = (isOverKnet ? conf.linkNumbers : Array(0..<count)).map { defaultNetwork($0) }
         warnOfSections(in: totem, path: "totem.", besides: ["interface"])
         for section in totem.sections where section.name == "interface" {
             guard let ring = ringNumber(of: section) else { continue }
             conf.interfaces[ring, default: []].append(section)
-            if isOverKnet, ring >= count {
+            guard let index = isOverKnet ? conf.linkNumbers.firstIndex(of: ring) : ring else {
                 warn(
                     section.place,
                     "the interface section of link \(ring) has no effect, because no node has ring\(ring)_addr"
                 )
                 continue
             }
-            while conf.networks.count <= ring { conf.networks.append(defaultNetwork(conf.networks.count)) }
-            readNetwork(ring, from: section)
+            while conf.networks.count <= index { conf.networks.append(defaultNetwork(conf.networks.count)) }
+            readNetwork(index, from: section)
         }
         let family: IPAddress.Family =
             conf.addressOrder == .ipv6 || conf.nodes.contains { $0.address.contains(":") } ? .ipv6 : .ipv4

@@ -44,6 +44,10 @@ extension CorosyncConfReader {
             if let list { conflict(list.place, "the nodelist is empty", remedy) }
             return readMembers(rules)
         }
+        let links = Self.addressKeys.indices.filter { link in
+            conf.nodeSections.contains { $0.value(Self.addressKeys[link]) != nil }
+        }
+        if isOverKnet, !links.isEmpty { conf.linkNumbers = links }
         var ids: [UInt32: ConfigurationPlace] = [:]
         var firstAddresses: [String: ConfigurationPlace] = [:]
         var allAddresses: [String: ConfigurationPlace] = [:]
@@ -72,9 +76,10 @@ extension CorosyncConfReader {
         unread(place, "\(what) is used twice, also by the node in line \(other.line ?? 0)", "give each node its own")
     }
 
-    /// By ring or link number; empty without `ring0_addr`.
+    /// In the order of the rings or links; empty without an address on the first.
     private mutating func readAddresses(_ section: CorosyncSection) -> [Entry] {
-        let keys = Self.addressKeys.prefix(isOverKnet ? Self.addressKeys.count : generation == .corosync3 ? 1 : 2)
+        let links = isOverKnet ? conf.linkNumbers : generation == .corosync3 ? [0] : [0, 1]
+        let keys = links.map { Self.addressKeys[$0] }
         for entry in section.entries
         where !keys.contains(entry.key) && !["nodeid", "name", "quorum_votes"].contains(entry.key) {
             if !entry.key.hasPrefix("ring") || !entry.key.hasSuffix("_addr") {
@@ -91,15 +96,11 @@ extension CorosyncConfReader {
         let addresses = keys.compactMap { section.value($0) }
         conf.addressEntries += addresses
         guard addresses.first?.key == keys[0] else {
-            unread(section.place, "this node has no ring0_addr", "add its address on the cluster network")
+            unread(section.place, "this node has no \(keys[0])", "add its address on the cluster network")
             return []
         }
         guard let (entry, key) = zip(addresses, keys).first(where: { $0.key != $1 }) else { return addresses }
-        unread(
-            entry.place,
-            "this node has \(entry.key) but no \(key)",
-            "number the links from 0 without gaps, the same way for every node"
-        )
+        unread(entry.place, "this node has \(entry.key) but no \(key)", "give every node the same links")
         return addresses
     }
 

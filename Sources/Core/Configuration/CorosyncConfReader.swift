@@ -28,6 +28,7 @@ struct CorosyncConfReader {
         var reader = try CorosyncConfReader(file, generation)
         reader.readNodes(knownIDs)
         reader.readQuorum()
+        reader.conf.unreadMembership = reader.conf.unread
         reader.readTotem()
         reader.readNetworks()
         reader.readRedundantRing()
@@ -123,15 +124,6 @@ struct CorosyncConfReader {
             "\(entry.line) is not a supported value\(entry.hint(values))",
             "use \(Phrase.list(values, conjunction: "or"))"
         )
-        return nil
-    }
-
-    /// Like `choice`, for a key whose `others` corosync accepts too.
-    mutating func choice(_ key: String, in section: CorosyncSection, _ values: [String], others: [String]) -> String? {
-        if let value = choice(key, in: section, values) { return value }
-        if let value = section.value(key)?.value, others.contains(value), let error = conf.unread.last {
-            conf.engineLimits.insert(error)
-        }
         return nil
     }
 

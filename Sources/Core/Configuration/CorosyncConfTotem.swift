@@ -41,7 +41,9 @@ extension CorosyncConfReader {
             conf.tokenCoefficient = .milliseconds(coefficient)
         }
         let retransmits = count("token_retransmits_before_loss_const", 1...1000).map { Int($0) }
-        let added = conf.tokenCoefficient * Int64(generation >= .corosync2 ? max(0, conf.nodes.count - 2) : 0)
+        // corosync counts the nodes of link 0, even if there is no such link (totemconfig.c:322@cs3).
+        let counted = generation >= .corosync2 && conf.linkNumbers[0] == 0 ? conf.nodes.count : 0
+        let added = conf.tokenCoefficient * Int64(max(0, counted - 2))
         var timers = Self.timers(generation, token: conf.baseToken + added, retransmits: retransmits)
         if let retransmit = timeout("token_retransmit") {
             timers.tokenRetransmit = retransmit

@@ -16,6 +16,14 @@ public struct Finding: Sendable, Hashable {
         }
     }
 
+    /// What a report says nothing about, in the words of its verdict.
+    package enum Omission: Sendable, Hashable {
+        /// The verdict depends on it, and so cannot be good.
+        case unchecked(String)
+        /// It is no part of the question that was asked.
+        case leftOut(String)
+    }
+
     public var severity: Severity
     /// The topic, in a word or two that programs can match, such as `token` or `node-lost`.
     public var subject: String
@@ -27,6 +35,8 @@ public struct Finding: Sendable, Hashable {
     public var remedy: String?
     /// The evidence, one sentence each.
     public var details: [String]
+    /// Set if the finding reports that a check did not run.
+    package var omission: Omission?
 
     public init(
         _ severity: Severity,
@@ -49,7 +59,16 @@ public struct Finding: Sendable, Hashable {
 
     /// A copy with another subject.
     package func about(_ subject: String) -> Finding {
-        Finding(severity, about: subject, at: place, summary, remedy: remedy, details: details)
+        var copy = self
+        copy.subject = subject
+        return copy
+    }
+
+    /// A copy that stands for a check which did not run.
+    package func omitting(_ omission: Omission) -> Finding {
+        var copy = self
+        copy.omission = omission
+        return copy
     }
 }
 

@@ -25,6 +25,9 @@ package struct OldRing: Sendable {
     package let major: CorosyncMajor?
     private let signs: [Sign]
     private let isStated: Bool
+    /// Whether a file that stays on the nodes is judged as corosync 3 reads it. If it contradicts the CIB of such a
+    /// cluster, somebody has probably edited it since the daemons started.
+    let isReadByCorosync3: Bool
     /// Its corosync.conf as corosync 2 and the relay read it; nil without that file.
     let conf: CorosyncConf?
     /// The text of that file.
@@ -42,6 +45,8 @@ package struct OldRing: Sendable {
         self.signs = signs
         isStated = stated != nil
         major = stated ?? (Set(signs.map(\.major)).count == 1 ? signs[0].major : nil)
+        let suggestsCorosync3 = conf.flatMap(Self.transport) == .knet || cib.flatMap(Self.sign)?.major == .three
+        isReadByCorosync3 = major == .three || major == nil && suggestsCorosync3
     }
 
     /// Whether the files show that the ring runs over knet.
@@ -59,8 +64,8 @@ package struct OldRing: Sendable {
                 transport == .udp || transport == .udpu ? .notice : .warning,
                 about: Self.subject,
                 "not checked: whether the nodes run corosync 2 or 3, because \(doubt); corosync 2 is assumed",
-                remedy: Self.override
-            )
+                remedy: Self.override + ", and otherwise --corosync 2"
+            ).omitting(.unchecked("corosync's version"))
         }
         return .ok("the nodes run corosync \(major.rawValue), because \(signs[0].text)", about: Self.subject)
     }
@@ -145,9 +150,15 @@ package struct OldRing: Sendable {
     /// What only corosync 3 reads, or only its tools write.
     private static func linesOfCorosync3(in conf: CorosyncConf) -> [CorosyncConf.Entry] {
         let totem = conf.root.sections.filter { $0.name == "totem" }
-        let settings = (totem + totem.flatMap(\.sections)).flatMap(\.entries).filter {
+        let keys = (totem + totem.flatMap(\.sections)).flatMap(\.entries).filter {
             $0.key.hasPrefix("knet_") || ["linknumber", "link_mode", "cluster_uuid"].contains($0.key)
         }
+        // corosync 2 has two rings at most, and always the first.
+        let links = conf.nodeSections.prefix(1).flatMap { node in
+            let numbers = node.value("ring0_addr") == nil ? 1..<8 : 2..<8
+            return numbers.compactMap { node.value("ring\($0)_addr") }
+        }
+        let settings = keys + links
         guard let line = conf["totem.transport"], transport(of: conf) == .knet else { return settings }
         return [line] + settings
     }

@@ -43,12 +43,12 @@ enum NodeChecks {
             if let cib {
                 plan.pacemakerTarget = try PacemakerTarget(
                     version: target.pacemaker.flatMap { .init($0) },
+                    release: target.release.flatMap(SystemRelease.init(named:)),
                     oldRoot: nil,
                     newRoot: nil,
                     for: cib
                 )
             }
-            plan.pacemakerTarget.release = target.release.flatMap(SystemRelease.init(named:))
             plan.order = order
             findings = plan.check().results + (plan.relay.map(NetworkSurvey.run) ?? [])
         } catch {

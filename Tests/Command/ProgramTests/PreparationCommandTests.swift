@@ -111,7 +111,7 @@ import Testing
         // A workstation has no key.
         try FileManager.default.removeItem(atPath: "\(folder.path)/authkey")
         let keyless = try run(["check", "--config", "etc/ringbridge/shop.yaml", "--cib", "new/cib.xml"])
-        #expect(keyless.status == 0 && keyless.output.contains("not checked: the key file"), "\(keyless)")
+        #expect(keyless.status == 3 && keyless.output.contains("not checked: the key file"), "\(keyless)")
     }
 
     @Test func aKnetClusterIsAssessedFromItsFiles() throws {
@@ -126,6 +126,47 @@ import Testing
         #expect(converted.errors.hasSuffix(checked.output) && converted.status == 1 && checked.status == 1)
         #expect(try run(["check"] + options).output.contains("not checked: whether the nodes run corosync 2 or 3"))
         #expect(try run(["check", "--network"] + options).status == 2)
+    }
+
+    private func writeKnetRing(votes: [Int] = [1, 1, 1]) throws {
+        let nodes = zip(1..., votes).map {
+            "node {\nname: n\($0)\nnodeid: \($0)\nquorum_votes: \($1)\nring0_addr: 127.0.0.\($0)\n}\n"
+        }
+        try folder.write(
+            "knet.conf",
+            "totem {\nversion: 2\ntransport: knet\n}\nnodelist {\n\(nodes.joined())}\n"
+                + "quorum {\nprovider: corosync_votequorum\n}\n"
+        )
+    }
+
+    @Test func aClusterWithoutPacemakerIsJudgedByItsFile() throws {
+        let command = ["check", "--old", "knet.conf", "--release", "debian-13", "--pacemaker", "none"]
+        try writeKnetRing()
+        let healthy = try run(command)
+        #expect(healthy.status == 0, "\(healthy)")
+        #expect(healthy.output.hasSuffix("Nothing stops the upgrade. Left out: fencing and the services.\n"))
+        #expect(try run(command + ["--cib", "cib.xml"]).status == 2)
+        try writeKnetRing(votes: [3, 1, 1])
+        #expect(try run(command).status == 1)
+    }
+
+    @Test func theCheckOfAGatewayPassesOnlyWithTheStatement() throws {
+        try writeKnetRing(votes: [1, 1, 0])
+        try folder.write(
+            "gateway.yaml",
+            "groups: [a]\nrings: [{name: e, config: knet.conf, node: n3}]\n"
+                + "peer: {listen: \"127.0.0.1:5420\", keyFile: authkey}\n"
+        )
+        let command = ["gateway", "--config", "gateway.yaml", "--check"]
+        #expect(try run(command).status == 3)
+        #expect(try run(command + ["--without-pacemaker-or-dlm"]).status == 0)
+    }
+
+    @Test func aMemberThatCouldCostCheckpointsDoesNotStart() throws {
+        let nodes = "nodes: [{ id: 1, address: 127.0.0.1 }, { id: 2, address: 127.0.0.2 }]"
+        try folder.write("node.yaml", "protocol: corosync\ndialect: corosync-1\ncluster: a\nid: 1\n\(nodes)\n")
+        let result = try run(["node", "--config", "node.yaml"])
+        #expect(result.status == 2 && result.errors.contains("--without-checkpoints"), "\(result)")
     }
 
     @Test func keepsAFileThatIsThere() throws {

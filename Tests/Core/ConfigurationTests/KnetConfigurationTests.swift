@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 import TotemNode
 import TotemSecurity
+import TotemWire
 import WireFormat
 
 @testable import Configuration
@@ -142,6 +143,25 @@ import WireFormat
             try Self.totem(links.replacing("fd78::2", with: "fd78::1"))
         }
         #expect(repeated?.problem.hasPrefix("ring1_addr: fd78::1 is used twice") == true)
+    }
+
+    @Test func readsEverySetOfLinksAndJoinsOnlyThoseWithoutGaps() throws {
+        for mask in 1..<256 {
+            let links = (0..<8).filter { mask >> $0 & 1 == 1 }
+            let last = try #require(links.last)
+            let nodes = (1...3).map { id in
+                "node {\nname: n\(id)\nnodeid: \(id)\n\(links.map { "ring\($0)_addr: 10.0.\($0).\(id)\n" }.joined())}\n"
+            }
+            let interface = "interface {\nlinknumber: \(last)\nknet_link_priority: 9\n}"
+            let text = "totem {\nversion: 2\n\(interface)\n}\nnodelist {\n\(nodes.joined())}\n"
+            let conf = try CorosyncConf(tolerating: text, file: "c", generation: .corosync3, knownIDs: [:])
+            #expect(conf.linkNumbers == links && conf.unread.isEmpty && conf.refusals.isEmpty && conf.warnings.isEmpty)
+            #expect(conf.nodes.map(\.addresses) == (1...3).map { id in links.map { "10.0.\($0).\(id)" } })
+            #expect(conf.networks.map { Int($0.port) } == links.map { 5405 + $0 })
+            #expect(conf.knet?.links.map(\.priority) == links.map { $0 == last ? 9 : 1 })
+            #expect(conf.timers.token == .milliseconds(links[0] == 0 ? 3650 : 3000))
+            #expect(conf.faults.map { $0.problem.contains("without gaps") } == (last < links.count ? [] : [true]))
+        }
     }
 
     @Test func readsSeveralLinksWithoutDaemonsFiles() throws {

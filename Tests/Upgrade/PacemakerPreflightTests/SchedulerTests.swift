@@ -235,6 +235,33 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        "rhel-8.10", "rhel-9.0", "rhel-9.4", "rhel-9.30", "rhel-9", "rhel-10", "debian-12", "ubuntu-22.04",
+    ])
+    func thisHostsPacemakerNeverChangesWhatIsSaidOfARelease(name: String) throws {
+        let release = try #require(SystemRelease(named: name))
+        for running in ["2.0.5", "2.1.4", "2.1.7"] {
+            func target(_ host: String?) throws -> PacemakerTarget {
+                try PacemakerTarget(
+                    version: nil,
+                    release: release,
+                    running: PacemakerVersion(running),
+                    old: nil,
+                    new: nil,
+                    host: try host.map { try Self.tools($0, root: nil) }
+                )
+            }
+            func said(_ host: String?) throws -> [Finding] {
+                try Cluster(version: running).findings(try target(host)).filter { $0.subject == "pacemaker" }
+            }
+            for host in ["2.0.5", "2.1.2", "2.1.5", "2.1.7", "2.1.9", "3.0.0"] {
+                #expect(try said(host) == said(nil), "from \(running), on \(host)")
+                guard name == "rhel-9.4" else { continue }
+                #expect(try (target(host).new != nil) == (host == "2.1.7" && running != host))
+            }
+        }
+    }
+
     @Test func feedsAToolThroughFilesWithoutNames() throws {
         let script =
             "cat \(PacemakerTools.inputFile) > \(PacemakerTools.outputFile); stat -L -c '%h %a' /proc/self/fd/3; echo no >&2; exit 3"

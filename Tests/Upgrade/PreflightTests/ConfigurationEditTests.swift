@@ -37,6 +37,17 @@ import TotemWire
         )
     }
 
+    @Test func corosyncStartsWithEachStageOfAChangeOfAddresses() throws {
+        let text = file(totem: "interface {\nknet_link_priority: 5\n}", nodes: ["ring0_addr: 10.0.0.1\nnodeid: 1"])
+        let wanted: ConfigurationEdit.Addresses = [1: ("10.1.0.1", "a")]
+        let stages: [[Int: ConfigurationEdit.Addresses?]] = [
+            [1: wanted], [1: wanted, 0: nil], [1: wanted, 0: wanted], [0: wanted],
+        ]
+        let files = try stages.map { try read(ConfigurationEdit.relinking($0, in: text, try read(text))) }
+        #expect(files.flatMap(\.refusals) == [])
+        #expect(files.map { $0.knet?.links.map(\.priority) } == [[5, 1], [1], [5, 1], [5]])
+    }
+
     @Test func linksAreAddedAndDeletedAndNodesKeepTheirNames() throws {
         let text = file(totem: "", nodes: ["ring0_addr: a\nnodeid: 1", "ring0_addr: b\nnodeid: 2"])
         let wanted: ConfigurationEdit.Addresses = [1: ("10.1.0.1", "a"), 2: ("10.1.0.2", "b")]

@@ -142,13 +142,64 @@ import Testing
         #expect(report.text.contains("not checked: the transport") && !report.text.contains("agree on the names"))
     }
 
+    @Test func whatWasNotCheckedIsInTheVerdictAndInTheStatus() throws {
+        let texts = [nil, Self.conf("transport: knet")] + Self.files.map(\.text)
+        let cibs: [PacemakerCIB?] = try [nil] + ["unknown", Self.rhel7, Self.rhel8].map { try Self.cib($0) }
+        var statuses: Set<Int32> = []
+        for text in texts {
+            for cib in cibs where text != nil || cib != nil {
+                for release in [nil, "rhel-9", "rhel-9.30", "sles-15.7", "gentoo-2"] {
+                    for hasPacemaker in [true, cib != nil] {
+                        let ring = try OldRing(text.map { ($0, "old.conf") }, cib: cib, stated: nil)
+                        var check = try RollingCheck(ring, cib: cib)
+                        check.release = release
+                        check.hasPacemaker = hasPacemaker
+                        let report = check.check()
+                        statuses.insert(report.exitStatus)
+                        guard !report.hasFailed else { continue }
+                        let doubts = report.results.filter {
+                            $0.summary.contains(/not (checked|compared)|nothing about/)
+                        }
+                        #expect(doubts.allSatisfy { $0.omission != nil }, "\(report.text)")
+                        #expect((report.exitStatus == 0) == report.text.contains("Nothing stops"))
+                        #expect((report.exitStatus == 3) == report.text.contains("\nNot checked: "))
+                        #expect(report.exitStatus == 3 || doubts.isEmpty && release != nil && !hasPacemaker)
+                    }
+                }
+            }
+        }
+        #expect(statuses == [0, 1, 3])
+    }
+
+    /// corosync 3 refuses each of them as it is.
+    @Test(arguments: ["transport: udpu\nsecauth: on", "crypto_cipher: 3des\ncrypto_hash: md5", "some words"])
+    func aFileOfCorosync2IsNotHeldToTheRulesOfCorosync3(totem: String) throws {
+        let workspace = try Workspace()
+        let text = Self.conf("\(totem)\nkeyfile: \(workspace.key)")
+        for cib in [nil, try Self.cib(Self.rhel7)] {
+            #expect(try !RollingCheck(OldRing((text, "old.conf"), cib: cib, stated: nil), cib: cib).check().hasFailed)
+            #expect(try !workspace.plan(text, cib: cib).check().hasFailed)
+        }
+    }
+
+    @Test func theNewFileOfARelayIsHeldToThem() throws {
+        let workspace = try Workspace()
+        let text = workspace.old().replacing("to_syslog: yes", with: "to_syslog: true")
+        let failures = try workspace.plan(text).check().results.filter { $0.severity == .critical }
+        #expect(failures.map(\.summary) == ["corosync does not start with to_syslog: true"])
+        #expect(try CorosyncConversion(text, file: "old.conf").report.contains("to_syslog: true"))
+    }
+
     @Test func aCIBWithoutNodesDoesNotPass() throws {
         let cib = try PacemakerCIB(text: "<cib><configuration/></cib>", file: "cib.xml")
         #expect(try assess(nil, cib, to: "rhel-9").hasFailed)
     }
 
-    @Test func theQuorumOfAKnetClusterIsChecked() throws {
-        let nodes = [Self.nodes[0] + "\nquorum_votes: 3"] + Self.nodes.dropFirst()
+    @Test(arguments: [[0], [1], [2], [0, 3], [5, 7]]) func theQuorumOfAKnetClusterIsChecked(links: [Int]) throws {
+        let nodes = (1...3).map { id in
+            "name: node\(id)\nnodeid: \(id)\nquorum_votes: \(id == 1 ? 3 : 1)"
+                + links.map { "\nring\($0)_addr: 10.0.\($0).\(id)" }.joined()
+        }
         let report = try assess(Self.conf("transport: knet", nodes: nodes), try Self.cib(Self.rhel8), to: "rhel-9")
         #expect(report.results.filter { $0.severity == .critical }.map(\.subject) == ["margin"])
     }

@@ -65,7 +65,7 @@ import Testing
     @Test func aConvertedFileIsReady() throws {
         let report = try plan(transport: .udpu)
         #expect(report.results.allSatisfy { $0.severity >= .notice }, "\(report.text)")
-        #expect(!report.hasFailed && report.text.hasSuffix("\nNothing stops the upgrade.\n"))
+        #expect(!report.hasFailed && report.text.hasSuffix("new scheduler. None of the other checks failed.\n"))
     }
 
     /// Faults in the new file, each with the check that reports it.

@@ -69,7 +69,7 @@ package struct HandoverSchedule {
         let unseen =
             "not checked: clvmd, and GFS in /etc/fstab, which need downtime; `ringbridge upgrade plan` asks the nodes"
         return schedule.costs.map { Finding(.notice, about: "handover", $0) } + schedule.downtime(as: .warning)
-            + [Finding(.notice, about: "downtime", unseen)]
+            + [Finding(.notice, about: "downtime", unseen).omitting(.leftOut("storage outside cluster.conf"))]
     }
 
     /// Sentences without their full stop. Services with the same cost share one.

@@ -13,7 +13,8 @@ extension PacemakerUpgrade {
             return agentsOfRelease(among: primitives)
         }
         let listed: [Finding] = target.release?.findings(forAgentsOf: primitives) ?? []
-        return listed + installedAgents(among: primitives, tools)
+        // The system itself shows what the table of releases leaves open.
+        return listed.filter { $0.omission == nil } + installedAgents(among: primitives, tools)
     }
 
     private func installedAgents(among primitives: [Resource], _ tools: PacemakerTools) -> [Finding] {
@@ -49,6 +50,7 @@ extension PacemakerUpgrade {
                 let summary = "the agents \(tools.location) could not be listed: \(error)"
                 return [
                     .warn(nil, summary, remedy: "make sure that `crm_resource --list-agents \(provider)` works there")
+                        .omitting(.unchecked("some agents"))
                 ]
             }
         }
@@ -60,7 +62,7 @@ extension PacemakerUpgrade {
                     nil,
                     "not checked \(tools.location): \(names)",
                     remedy: "run `check` again on the first upgraded node"
-                )
+                ).omitting(.unchecked("some agents"))
             )
         }
         return findings.isEmpty ? [.ok("every agent is installed \(tools.location)")] : findings

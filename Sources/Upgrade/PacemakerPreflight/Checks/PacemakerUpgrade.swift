@@ -98,8 +98,16 @@ public struct PacemakerUpgrade {
         .warning,
         about: "pacemaker",
         "no CIB can be read on this host, so nothing about Pacemaker was checked",
-        remedy: "run `check` as root on a node, or pass the output of `cibadmin --query` with --cib"
-    )
+        remedy: "run `check` as root on a node, or pass the output of `cibadmin --query` with --cib; "
+            + "if the cluster has no Pacemaker, run `check` with --pacemaker none"
+    ).omitting(.unchecked("Pacemaker"))
+
+    /// The finding of `check --pacemaker none`.
+    package static let absence = Finding(
+        .notice,
+        about: "pacemaker",
+        "the cluster has no Pacemaker, so only corosync is judged, and neither fencing nor any service"
+    ).omitting(.leftOut("fencing and the services"))
 }
 
 extension [Finding] {
@@ -112,6 +120,8 @@ extension Finding {
 
     /// The same finding with `details`.
     func listing(_ details: [String]) -> Finding {
-        Finding(severity, about: subject, at: place, summary, remedy: remedy, details: details)
+        var copy = self
+        copy.details = details
+        return copy
     }
 }

@@ -10,7 +10,7 @@ extension PacemakerUpgrade {
                     cib.place,
                     "the CIB has no status section, so offline nodes, quorum and failed resources were not checked",
                     remedy: "run `check` on a node without --cib, or pass the output of `cibadmin --query`"
-                )
+                ).omitting(.unchecked("the cluster's state"))
             ]
         }
         return findings.isEmpty

@@ -11,7 +11,7 @@ extension PacemakerUpgrade {
                     cib.place,
                     "the CIB has no usable dc-version (\(features)), so the versions were not compared",
                     remedy: "pass the output of `cibadmin --query` from the running cluster"
-                )
+                ).omitting(.unchecked("Pacemaker's version"))
             ]
         }
         guard let new = target.version else { return [versions(from: running, features)] }

@@ -31,6 +31,13 @@ extension SystemRelease {
         }
     }
 
+    /// Whether a system of this release can have Pacemaker `version`, as far as the table shows.
+    func mayShip(_ version: PacemakerVersion) -> Bool {
+        guard let history, let latest = history.versions.last else { return true }
+        if let minor, history.versions.indices.contains(minor) { return version == history.versions[minor] }
+        return minor == nil && history.versions.contains(version) || !history.isComplete && version >= latest
+    }
+
     /// What the minor release adds to a comparison with the series `series`; nil if nothing. A node with an older
     /// feature set than the DC's cannot join (daemons/controld/controld_join_dc.c:457 in Pacemaker 2.1.7).
     func finding(forCluster running: PacemakerVersion, series: PacemakerVersion) -> Finding? {
@@ -48,6 +55,7 @@ extension SystemRelease {
         guard known != nil || history.isComplete else {
             let question = "whether \(name)\(minor.map { ".\($0)" } ?? "") has Pacemaker \(running) or later"
             return .warn(nil, "not checked: \(question)", remedy: "pass its version with --pacemaker")
+                .omitting(.unchecked("Pacemaker's version"))
         }
         let label = name + (known.map { ".\($0)" } ?? "")
         return .fail(

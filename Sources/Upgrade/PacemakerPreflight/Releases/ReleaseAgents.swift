@@ -86,11 +86,13 @@ extension SystemRelease {
         if let resources = groups[.unconfirmed] {
             let summary = "not checked: whether \(name) ships \(listed(resources))"
             let finding = Finding.note(nil, summary, remedy: furtherCheck ?? "look for them on a new system")
+                .omitting(.unchecked("some agents"))
             findings.append(finding.listing(Set(resources.map { "\($0.agent): \($0.agentPath)" }).sorted()))
         }
         if let resources = groups[.unit] {
             let remedy = "save those that no package installs, from /etc/systemd/system or /etc/init.d"
-            findings.append(.note(nil, "not checked: the services \(listed(resources))", remedy: remedy))
+            let finding = Finding.note(nil, "not checked: the services \(listed(resources))", remedy: remedy)
+            findings.append(finding.omitting(.unchecked("some agents")))
         }
         return findings.isEmpty ? [.ok("\(name) ships every agent that the cluster needs from it")] : findings
     }

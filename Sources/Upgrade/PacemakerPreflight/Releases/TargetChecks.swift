@@ -23,8 +23,9 @@ package struct TargetChecks {
         "not checked: the CIB",
         remedy: "pass the output of `cibadmin --query` with --cib",
         about: PacemakerUpgrade.Subject.cib.rawValue
-    )
+    ).omitting(.unchecked("Pacemaker"))
     package static let subject = "release"
+    package static let unknownRelease = Finding.Omission.unchecked("the new release")
     /// The subject of the failures that an administrator can overcome with other packages.
     package static let agentsSubject = PacemakerUpgrade.Subject.agents.rawValue
     private static let laterRelease = "choose a later --release"
@@ -60,6 +61,18 @@ package struct TargetChecks {
         return (oldCorosync(in: release).map { [$0] } ?? []) + replicas(on: name)
     }
 
+    /// Whether the release `name` can run the converted corosync.conf.
+    package static func findings(withoutCIBAbout name: String) -> [Finding] {
+        guard let release = SystemRelease(named: name) else { return [unlisted(name)] }
+        return release.corosync < 3 ? [lackOfCorosync3(in: release)] : []
+    }
+
+    package static func unlisted(_ name: String) -> Finding {
+        let summary = "not checked: \(name) is not in the table of releases"
+        return Finding(.notice, about: subject, summary, remedy: "check that it has corosync 3")
+            .omitting(unknownRelease)
+    }
+
     private func replicas(on name: String) -> [Finding] {
         cib.replicatedServices.filter { [.pgsqlms, .pgsql].contains($0.kind) }.flatMap {
             SystemRelease.findings(forPostgreSQL: $0.resource, from: cib.runningRelease ?? "", to: name)
@@ -88,7 +101,7 @@ package struct TargetChecks {
             unfit.isEmpty ? "not checked: \(cause)" : "\(cause), and \(verdict)",
             remedy: name == nil ? "pass --release" : "check that it has corosync 3, and the agents of your resources",
             details: unfit.flatMap(\.obstacles).map(\.summary)
-        )
+        ).omitting(Self.unknownRelease)
         // A site's own agents are in no release, so the one with the longest list can speak for all.
         let richest = releases.max { $0.agents?.names.count ?? 0 < $1.agents?.names.count ?? 0 }
         let own = richest.map(agents)?.filter { $0.remedy == SystemRelease.saveAgents } ?? []
@@ -101,6 +114,10 @@ package struct TargetChecks {
 
     private func oldCorosync(in release: SystemRelease) -> Finding? {
         guard release.corosync < 3, route != .newCluster, route != .unconverted else { return nil }
+        return Self.lackOfCorosync3(in: release)
+    }
+
+    private static func lackOfCorosync3(in release: SystemRelease) -> Finding {
         let summary = "\(release.name) has corosync \(release.corosync), and the converted files need corosync 3"
         return Finding.fail(summary, remedy: Self.laterRelease, about: Self.subject)
     }

@@ -18,9 +18,13 @@ public struct PacemakerTarget: Sendable {
     public init(version: PacemakerVersion? = nil) { self.version = version }
 
     /// Finds the tools in the root directories that the administrator has named, and on this host.
-    public init(version: PacemakerVersion?, oldRoot: String?, newRoot: String?, for cib: PacemakerCIB)
-        throws(ConfigurationError)
-    {
+    package init(
+        version: PacemakerVersion?,
+        release: SystemRelease? = nil,
+        oldRoot: String?,
+        newRoot: String?,
+        for cib: PacemakerCIB
+    ) throws(ConfigurationError) {
         var host: PacemakerTools?
         var hostFailure: String?
         if oldRoot == nil || newRoot == nil {
@@ -30,14 +34,15 @@ public struct PacemakerTarget: Sendable {
         }
         let old = try oldRoot.map(Self.tools)
         let new = try newRoot.map(Self.tools)
-        try self.init(version: version, running: cib.runningVersion, old: old, new: new, host: host)
+        try self.init(version: version, release: release, running: cib.runningVersion, old: old, new: new, host: host)
         self.hostFailure = hostFailure
     }
 
     /// The host's tools are the old ones if they have the cluster's version, and the new ones if they are later and fit
-    /// `version`.
+    /// both `version` and `release`. This host may be any workstation, so its version never replaces a release's.
     init(
         version: PacemakerVersion?,
+        release: SystemRelease? = nil,
         running: PacemakerVersion?,
         old: PacemakerTools?,
         new: PacemakerTools?,
@@ -52,13 +57,18 @@ public struct PacemakerTarget: Sendable {
                 remedy: "omit --pacemaker, or pass the root directory of that version"
             )
         }
+        self.release = release
         self.old = old
         self.new = new
+        let announced = version ?? release.flatMap { PacemakerVersion($0.pacemaker) }
         if let host, let running = running ?? old?.version {
             if host.version == running { self.old = old ?? host }
-            if host.version > running, version?.includes(host.version) ?? true { self.new = new ?? host }
+            let fitsRelease = announced?.isSeries == false || release?.mayShip(host.version) != false
+            if host.version > running, announced?.includes(host.version) != false, fitsRelease {
+                self.new = new ?? host
+            }
         }
-        self.version = self.new?.version ?? version
+        self.version = (release == nil ? self.new : new)?.version ?? announced
     }
 
     private static func tools(in directory: String) throws(ConfigurationError) -> PacemakerTools {

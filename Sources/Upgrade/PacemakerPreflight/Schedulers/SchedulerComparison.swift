@@ -57,7 +57,7 @@ struct SchedulerComparison {
                 pass the root directory of the new system with --new-root, \
                 or run `check` again on the first upgraded node
                 """
-        )
+        ).omitting(.unchecked("the new scheduler"))
     }
 
     private func compare(with new: PacemakerTools) throws(Failure) -> Outcome {
@@ -132,7 +132,7 @@ struct SchedulerComparison {
                 because the CIB has no status section
                 """,
                 remedy: "pass the output of `cibadmin --query` with --cib, or the old system with --old-root"
-            )
+            ).omitting(.unchecked("the new scheduler"))
         }
         return .ok("\(name) accepts the CIB, and would stop, move, demote or fence nothing \(baseline)")
     }

@@ -22,9 +22,12 @@ extension PreflightInput {
             upgrade.isTwoNode = old.quorumOptions.twoNode
             return upgrade
         }
-        var findings: [Finding] = upgrade?.findings() ?? [PacemakerUpgrade.missingCIB]
-        if let pacemaker, let release {
-            findings += TargetChecks(pacemaker, route: .rolling).findings(aboutName: release)
+        let withoutCIB = hasPacemaker ? PacemakerUpgrade.missingCIB : PacemakerUpgrade.absence
+        var findings: [Finding] = upgrade?.findings() ?? [withoutCIB]
+        if let release {
+            findings +=
+                pacemaker.map { TargetChecks($0, route: .rolling).findings(aboutName: release) }
+                ?? TargetChecks.findings(withoutCIBAbout: release)
         }
         return findings + (members.count == 2 ? [guardReminder] : [])
     }

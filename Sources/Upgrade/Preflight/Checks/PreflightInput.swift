@@ -18,6 +18,8 @@ public struct PreflightInput: Sendable {
     public var pacemakerTarget = PacemakerTarget()
     /// The `--release` of `check`.
     package var release: String?
+    /// False if the administrator says that the cluster has none.
+    package var hasPacemaker = true
     /// The refusal, if the old nodes run corosync 1.
     let corosync1: ConfigurationError?
     let ring: OldRing

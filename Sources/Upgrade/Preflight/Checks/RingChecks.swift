@@ -10,7 +10,7 @@ extension UpgradeCheck {
     static let ringChecks = [
         UpgradeCheck(.oldRing, also: { $0.old.obstacles + uncertainIDs($0) }) { _ in [.ok("supports a rolling upgrade")]
         },
-        UpgradeCheck(.newRing, also: { $0.new.obstacles + knetObstacles($0.new) }) {
+        UpgradeCheck(.newRing, also: { $0.new.obstacles + knetObstacles($0.new) + refusals($0) }) {
             [.ok("uses \($0.new.transport.rawValue)")]
         },
         UpgradeCheck(.nodes, passing: nodes),
@@ -50,6 +50,13 @@ extension UpgradeCheck {
                 remedy: "add the nodeid that `corosync-quorumtool -l` shows for it"
             )
         }
+    }
+
+    /// What corosync refuses in the new file, apart from what has been said in other words.
+    private static func refusals(_ plan: PreflightInput) -> [ConfigurationError] {
+        let said = (plan.files.objections[.newRing] ?? []) + plan.new.obstacles + knetObstacles(plan.new)
+        let places = Set(said.map(\.place))
+        return plan.new.refusals.filter { !places.contains($0.place) }
     }
 
     private static func knetObstacles(_ new: CorosyncConf) -> [ConfigurationError] {

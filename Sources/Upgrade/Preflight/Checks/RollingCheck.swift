@@ -7,7 +7,8 @@ import Reporting
 import TotemWire
 import UpgradeModel
 
-/// The checks of an upgrade that keeps corosync.conf, as the method `rolling` does. They need only the CIB.
+/// The checks of an upgrade that keeps corosync.conf, as the method `rolling` does. They need that file,
+/// the CIB, or both.
 package struct RollingCheck: Sendable {
     private static let subject = RelayFiles.Subject.oldRing.rawValue
 
@@ -20,6 +21,8 @@ package struct RollingCheck: Sendable {
     package var target = PacemakerTarget()
     /// The value of `--release`.
     package var release: String?
+    /// False if the administrator says that the cluster has none.
+    package var hasPacemaker = true
 
     /// `first` is the node that is to be upgraded first, by default the one with the highest id.
     package init(_ ring: OldRing, cib: PacemakerCIB?, first: String? = nil) throws(ConfigurationError) {
@@ -27,11 +30,10 @@ package struct RollingCheck: Sendable {
         self.cib = cib
         self.first = first
         if let text = ring.text, let file = ring.conf?.file.file {
-            let isCorosync3 = ring.major == .three || ring.major == nil && ring.transport == .knet
             conf = try CorosyncConf(
                 tolerating: text,
                 file: file,
-                generation: isCorosync3 ? .corosync3 : .corosync2,
+                generation: ring.isReadByCorosync3 ? .corosync3 : .corosync2,
                 knownIDs: cib?.idsByName ?? [:]
             )
         } else {
@@ -48,7 +50,7 @@ package struct RollingCheck: Sendable {
             return Corosync1.report(of: refusal, cib: cib, release: release)
         }
         let quorum = schedule
-        let own = (ring.finding.map { [$0] } ?? []) + [file] + (crossing.map { [$0] } ?? [])
+        let own = (ring.finding.map { [$0] } ?? []) + files + (crossing.map { [$0] } ?? [])
         return UpgradeReport(results: own + pacemakerFindings(quorum) + (quorum?.findings ?? []))
     }
 
@@ -66,10 +68,10 @@ package struct RollingCheck: Sendable {
         return .ok("has the settings of the old file", about: subject)
     }
 
-    /// corosync.conf, if it has all nodes.
+    /// corosync.conf, if it has all nodes and their votes.
     private var completeConf: CorosyncConf? {
         // No engine of ours joins this ring, so their limits do not matter.
-        conf.flatMap { $0.unread.allSatisfy($0.engineLimits.contains) && !$0.nodes.isEmpty ? $0 : nil }
+        conf.flatMap { $0.unreadMembership.isEmpty && !$0.nodes.isEmpty ? $0 : nil }
     }
 
     /// By id.
@@ -85,26 +87,35 @@ package struct RollingCheck: Sendable {
         completeConf.map { UpgradeSchedule(of: $0.nodes(namedBy: cib), old: $0, new: nil, cib: cib, first: first) }
     }
 
+    private var files: [Finding] {
+        let refusals = ConfigurationError(conf?.refusals ?? [])?.all ?? []
+        guard !refusals.isEmpty else { return [file] }
+        return refusals.map { $0.finding.about(Self.subject) } + (completeConf == nil ? [file] : [])
+    }
+
     private var file: Finding {
         let unchecked = "not checked: the transport, the quorum settings and the nodelist"
         guard let conf else {
             return Finding(.notice, about: Self.subject, unchecked, remedy: "pass corosync.conf with --old")
+                .omitting(.unchecked("corosync.conf"))
         }
         guard completeConf != nil else {
+            let errors = conf.unreadMembership
             return Finding(
                 .warning,
                 about: Self.subject,
                 at: conf.file,
-                "\(unchecked), because \(conf.unread.isEmpty ? "it lists no nodes" : "it cannot be read completely")",
+                "\(unchecked), because \(errors.isEmpty ? "it lists no nodes" : "it cannot be read completely")",
                 remedy: "run `ringbridge upgrade plan`, which asks the nodes",
-                details: conf.unread.map(\.finding.sentence)
-            )
+                details: errors.map(\.finding.sentence)
+            ).omitting(.unchecked("the quorum"))
         }
-        let faults = conf.faults.filter { !conf.engineLimits.contains($0) }
-        if !faults.isEmpty {
+        // Only for corosync 3 do the refusals tell the daemon's limits from those of our engines.
+        if conf.generation < .corosync3, !conf.faults.isEmpty {
             let summary = "corosync may not start again with this file"
-            let details = faults.map(\.finding.sentence)
+            let details = conf.faults.map(\.finding.sentence)
             return Finding(.warning, about: Self.subject, at: conf.file, summary, remedy: "fix it", details: details)
+                .omitting(.unchecked("whether corosync starts"))
         }
         if ring.usesKnet {
             return .ok("uses knet, so it needs neither a conversion nor the relay", about: Self.subject)
@@ -121,23 +132,29 @@ package struct RollingCheck: Sendable {
         let subject = TargetChecks.subject
         guard let release else {
             return Finding(.notice, about: subject, "not checked: the new systems' release", remedy: "pass --release")
+                .omitting(TargetChecks.unknownRelease)
         }
-        guard let system = SystemRelease(named: release), let major = ring.major?.rawValue else { return nil }
+        guard let system = SystemRelease(named: release) else {
+            return cib == nil ? TargetChecks.unlisted(release) : nil
+        }
+        guard let major = ring.major?.rawValue else { return nil }
         let summary = "\(release) has corosync \(system.corosync)"
-        if system.corosync == major { return .ok("\(summary) and Pacemaker \(system.pacemaker)", about: subject) }
+        if system.corosync == major {
+            return .ok(summary + (cib == nil ? "" : " and Pacemaker \(system.pacemaker)"), about: subject)
+        }
         guard system.corosync > major else {
             let remedy = "choose a later --release, or schedule downtime"
             return .fail("\(summary), which cannot share a ring with corosync \(major)", remedy: remedy, about: subject)
         }
-        return .warn(
+        return Finding.warn(
             "\(summary), so the upgrade needs the relay, whose files were not checked",
             remedy: "run `ringbridge convert`, and pass both files with --old and --new",
             about: subject
-        )
+        ).omitting(.unchecked("the relay's files"))
     }
 
     private func pacemakerFindings(_ schedule: UpgradeSchedule?) -> [Finding] {
-        guard let cib else { return [PacemakerUpgrade.missingCIB] }
+        guard let cib else { return [hasPacemaker ? PacemakerUpgrade.missingCIB : PacemakerUpgrade.absence] }
         let nodes = nodes
         let unplanned = nodes.filter { $0.name == first } + nodes.reversed().filter { $0.name != first }
         let order = schedule?.steps.map { nodes[$0.node] } ?? unplanned

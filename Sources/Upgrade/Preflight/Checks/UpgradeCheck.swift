@@ -24,6 +24,7 @@ extension PreflightInput {
         if var check = knet?.check, let newFile = knet?.newFile {
             check.target = pacemakerTarget
             check.release = release
+            check.hasPacemaker = hasPacemaker
             return UpgradeReport(results: check.check().results + [newFile])
         }
         let quorum = schedule.findings

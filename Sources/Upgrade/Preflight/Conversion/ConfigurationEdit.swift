@@ -105,10 +105,13 @@ package enum ConfigurationEdit {
         (0..<8).filter { conf.nodeSections.first?.value("ring\($0)_addr") != nil }
     }
 
-    /// Gives each link in `changes` other addresses, or with nil deletes it. A link's `interface` section stays for its
-    /// return.
+    /// Gives each link in `changes` other addresses, or with nil deletes it. Its `interface` sections go with it,
+    /// because corosync refuses settings for a link without addresses.
     package static func relinking(_ changes: [Int: Addresses?], in text: String, _ conf: CorosyncConf) -> String {
         var lines = ConfigurationLines(text)
+        for (link, addresses) in changes where addresses == nil {
+            for section in conf.interfaces[link] ?? [] { lines.remove(section) }
+        }
         let names = changes.values.compactMap(\.self).first ?? [:]
         for section in conf.nodeSections {
             guard let id = section.value("nodeid").flatMap({ UInt32($0.value) }) else { continue }

@@ -111,5 +111,9 @@ extension ConversionEditor {
                 """
             note(.toDo, isInOld ? error.place : old.file, text)
         }
+        let said = Set(objections.values.joined().map(\.place))
+        for error in new.refusals where !said.contains(error.place) {
+            note(.toDo, old.file, "fix this in the new file: \(error.problem); \(error.remedy)")
+        }
     }
 }

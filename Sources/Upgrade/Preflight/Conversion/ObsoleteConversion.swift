@@ -11,9 +11,6 @@ extension ConversionEditor {
         "event": "corosync 3 has no such service",
     ]
 
-    /// The longest line that corosync 3 reads, in bytes (coroparse.c:299@cs3).
-    private static let lineLimit = 510
-
     /// Removes or renames the obsolete settings outside the totem section.
     mutating func removeObsolete() throws(ConfigurationError) {
         for section in old.root.sections {
@@ -27,19 +24,19 @@ extension ConversionEditor {
         for entry in old.root.entries {
             remove(entry.line, at: entry.place, because: "corosync ignores keys outside sections")
         }
-        for (index, line) in lines.original.enumerated() where line.utf8.count > Self.lineLimit {
+        for (index, line) in lines.original.enumerated() where line.utf8.count > CorosyncConf.lineLimit {
             let place = ConfigurationPlace(file: old.file.file, line: index + 1)
             guard line.drop(while: { $0 == " " || $0 == "\t" }).first == "#" else {
                 throw ConfigurationError(
                     place,
-                    "this line has \(line.utf8.count) bytes, but corosync reads at most \(Self.lineLimit)",
+                    "this line has \(line.utf8.count) bytes, but corosync reads at most \(CorosyncConf.lineLimit)",
                     remedy: "shorten it"
                 )
             }
             remove(
                 "a comment",
                 at: place,
-                because: "corosync 3 does not start with a line longer than \(Self.lineLimit) bytes"
+                because: "corosync 3 does not start with a line longer than \(CorosyncConf.lineLimit) bytes"
             )
         }
     }

@@ -5,6 +5,7 @@ import PacemakerPreflight
 import Preflight
 import RelayConfiguration
 import Reporting
+import TotemWire
 import UpgradeAgent
 import UpgradeDriver
 import UpgradeModel
@@ -122,6 +123,14 @@ extension Planner {
         return (line ?? "").split { "() ".contains($0) }.compactMap { IPAddress(String($0)) }
     }
 
+    /// A daemon keeps running after an edit that it would refuse at its next start.
+    private func requireStart(of node: UpgradePlan.Node, with text: String) throws {
+        guard survey[node.name]?.system.corosyncMajor == 3 else { return }
+        let file = "\(node.name):\(UpgradePlan.configurationPath)"
+        let conf = try? CorosyncConf(tolerating: text, file: file, generation: .corosync3, knownIDs: knownIDs)
+        findings += (conf?.refusals ?? []).map { $0.finding.about("files") }
+    }
+
     /// Keeps each node's corosync.conf and key, for a rollback and for a node that is reinstalled.
     private func saveFiles() throws {
         let contents = try askAll(.readFile(path: UpgradePlan.configurationPath), for: \.asOptionalFile).compactMap(
@@ -133,6 +142,7 @@ extension Planner {
         texts = contents.map { String(decoding: $0, as: UTF8.self) }
         let conf = try parse(texts[0])
         if let refusal = ConfigurationError(conf.inlineKeys) { throw refusal }
+        for (node, text) in zip(plan.clusterNodes, texts) { try requireStart(of: node, with: text) }
         plan.isUnencrypted = conf.protection == nil
         plan.usesUDP = conf.transport != .knet
         let keys = try askAll(.readFile(path: conf.keyPath), for: \.asOptionalFile)
