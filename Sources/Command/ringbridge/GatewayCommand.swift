@@ -2,6 +2,7 @@ import ArgumentParser
 import Configuration
 import GatewayProgram
 import LinuxRuntime
+import PreflightKit
 import Reporting
 
 /// `ringbridge gateway`: carries CPG groups between two rings.
@@ -12,7 +13,8 @@ struct GatewayCommand: ParsableCommand {
         discussion: """
             Joins each ring as a member without votes. Keeps each sender's order and causal order, but no total order, \
             so it is not for Pacemaker, the DLM or pmxcfs. Exit status: 0 stopped, 1 an address or a file is \
-            unavailable, 2 the configuration or a ring is unsuitable, or another gateway carries the groups. See \
+            unavailable, 2 the configuration or a ring is unsuitable, or another gateway carries the groups, 3 --check \
+            does not know whether a ring runs Pacemaker or the DLM. See \
             \(Documentation.path("docs/upgrade/gateway.md")).
 
             Files:
@@ -29,8 +31,21 @@ struct GatewayCommand: ParsableCommand {
     @Flag(help: "Only check the configuration, and join no ring.")
     var check = false
 
+    @Flag(
+        name: .customLong("without-pacemaker-or-dlm"),
+        help: "With --check: state that no ring runs Pacemaker or the DLM, which the files do not show."
+    )
+    var lacksFencers = false
+
+    func validate() throws {
+        guard check || !lacksFencers else { throw ValidationError("--without-pacemaker-or-dlm needs --check") }
+    }
+
     func run() throws {
-        guard !check else { return print(try GatewaySettings(contentsOf: config).summary) }
+        guard !check else {
+            print(try GatewaySettings(contentsOf: config).summary(lacksFencers: lacksFencers))
+            throw ExitCode(lacksFencers ? 0 : UpgradeReport.uncheckedStatus)
+        }
         do {
             try GatewayProcess.run(GatewaySettings(contentsOf: config))
         } catch  where error is SystemCallError || (error as? ConfigurationError)?.isTransient == true {

@@ -63,8 +63,8 @@ public struct GatewaySettings {
         usesRealTimePriority = try root.flag("realTime") ?? true
     }
 
-    /// The output of `--check`.
-    public var summary: String {
+    /// The output of `--check`. `lacksFencers` is the statement that no ring runs Pacemaker or the DLM.
+    public func summary(lacksFencers: Bool) -> String {
         var lines = rings.map {
             """
             ring \($0.gateway.ring): joins as node \($0.node.id) at \($0.node.local.address), \
@@ -73,8 +73,12 @@ public struct GatewaySettings {
         }
         if let peer { lines.append("peer: \(peer.listens ? "listens at" : "connects to") \(peer.endpoint)") }
         lines.append("groups: \(rings[0].gateway.groups.joined(separator: ", ").visible)")
-        lines.append("not checked: that neither ring runs Pacemaker or the DLM, which would fence the gateway's node")
-        return lines.joined(separator: "\n")
+        let doubt = [
+            "not checked: that no ring runs Pacemaker or the DLM, which would fence the gateway's node",
+            "Do not add the gateway to a nodelist yet. If `corosync-cpgtool` on a node of each ring lists no group "
+                + "of Pacemaker (crmd, cib) or of the DLM (dlm:...), pass --without-pacemaker-or-dlm.",
+        ]
+        return (lines + (lacksFencers ? [] : doubt)).joined(separator: "\n")
     }
 
     private static func groups(of root: YAMLSection) throws(ConfigurationError) -> [String] {

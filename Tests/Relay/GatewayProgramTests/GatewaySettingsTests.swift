@@ -51,13 +51,14 @@ import Testing
     }
 
     @Test func theSummarySaysWhatWasReadAndWhatWasNotChecked() throws {
-        let lines = try read().summary.split(separator: "\n")
+        let lines = try read().summary(lacksFencers: false).split(separator: "\n")
         #expect(
             lines.prefix(2) == [
                 "ring east: joins as node 3 at 127.0.0.3, one of 3 nodes", "peer: listens at 127.0.0.1:5420",
             ]
         )
-        #expect(lines.last?.hasPrefix("not checked: that neither ring runs Pacemaker") == true)
+        #expect(lines.contains { $0.hasPrefix("not checked: that no ring runs Pacemaker") })
+        #expect(try !read().summary(lacksFencers: true).contains("not checked"))
     }
 
     @Test func aGatewayWithAVoteIsRefused() { expectRefusal("quorum_votes to 0") { try read(votes: [1, 1, 1]) } }
