@@ -45,7 +45,7 @@ extension CorosyncConfReader {
         "totem.crypto_model": (["nss", "openssl", "gcrypt"], .daemon),
         "totem.crypto_cipher": (["none", "aes256", "aes192", "aes128"], .daemon),
         "totem.crypto_hash": (["none", "md5", "sha1", "sha256", "sha384", "sha512"], .daemon),
-        "totem.knet_compression_model": (["none", "zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd"], .daemon),
+        "totem.knet_compression_model": (["zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd"], .daemon),
         "totem.ip_version": (["ipv4", "ipv6", "ipv4-6", "ipv6-4"], .everyMember),
         "system.qb_ipc_type": (["native", "shm", "socket"], .everyMember),
         "system.sched_rr": (["yes", "no"], .everyMember),
@@ -70,13 +70,15 @@ extension CorosyncConfReader {
             refuse(entry.place, "\(entry.line)\(entry.hint())", "write max, min or a nice value")
         }
         guard let logging = root.section("logging") else { return }
+        let own = logging.sections.filter { $0.name == "logging_daemon" && $0.value("name")?.value == "corosync" }
         // logconfig.c:134@cs3 and logconfig.c:255@cs3.
-        for key in ["fileline", "function_name", "blackbox"] { require(logging.value(key), oneOf: ["on", "off"]) }
-        require(logging.value("timestamp"), oneOf: ["on", "off", "hires"])
-        let own = logging.sections.filter {
-            $0.name == "logger_subsys" || $0.name == "logging_daemon" && $0.value("name")?.value == "corosync"
+        for section in [logging] + own where section.name == "logging" || section.value("subsys") == nil {
+            for key in ["fileline", "function_name", "blackbox"] { require(section.value(key), oneOf: ["on", "off"]) }
+            require(section.value("timestamp"), oneOf: ["on", "off", "hires"])
         }
-        for section in [logging] + own { checkLogger(section) }
+        for section in [logging] + own + logging.sections.filter({ $0.name == "logger_subsys" }) {
+            checkLogger(section)
+        }
     }
 
     private mutating func checkLines(of section: CorosyncSection, path: String) {
@@ -91,6 +93,9 @@ extension CorosyncConfReader {
             } else if let range = Self.ranges[name], Int64(entry.value).map(range.contains) != true {
                 let remedy = "write a whole number from \(range.lowerBound) to \(range.upperBound)"
                 refuse(entry.place, "\(entry.line)\(entry.hint())", remedy)
+            } else if name == "totem.knet_compression_model", entry.value == "none" {
+                // It is the default, but libknet does not list it as a model.
+                refuse(entry.place, entry.line, "remove the line, which leaves compression off")
             } else if let choice = Self.choices[name], !Self.isOfLibknet(entry) {
                 require(entry, oneOf: choice.values, for: conf[name] == entry ? choice.reach : .daemon)
             }

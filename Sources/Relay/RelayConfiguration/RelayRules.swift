@@ -24,7 +24,7 @@ enum RelayRules {
     static func compression(_ new: CorosyncConf) -> [ConfigurationError] {
         guard new.knet?.isCompressed == true, let entry = new["totem.knet_compression_model"] else { return [] }
         let problem = "\(entry.line) compresses packets, which the relay cannot read"
-        return [ConfigurationError(entry.place, problem, remedy: "set it to none until all nodes are upgraded")]
+        return [ConfigurationError(entry.place, problem, remedy: "remove the line until all nodes are upgraded")]
     }
 
     static func packetSize(_ old: CorosyncConf, _ new: CorosyncConf) -> [ConfigurationError] {
