@@ -17,7 +17,7 @@ extension CorosyncConfReader {
     /// (coroparse.c:1194@cs3, totemconfig.c:1709@cs3).
     private static let linkKeys: Set<String> = [
         "bindnetaddr", "mcastaddr", "broadcast", "mcastport", "ttl", "knet_link_priority", "knet_ping_interval",
-        "knet_ping_timeout", "knet_ping_precision", "knet_pong_count", "knet_transport",
+        "knet_ping_timeout", "knet_ping_precision", "knet_pong_count", "knet_transport", "memberaddr",
     ]
 
     mutating func checkLinks() {
@@ -52,7 +52,9 @@ extension CorosyncConfReader {
         var links: [Int: Link] = [:]
         for section in totem.sections where section.name == "interface" {
             let number = section.value("linknumber").flatMap { Int($0.value) } ?? 0
-            links[number, default: Link(number: number, settings: section)].settings.entries += section.entries
+            let members = section.sections.filter { $0.name == "member" }.flatMap(\.entries)
+            links[number, default: Link(number: number, settings: section)].settings.entries +=
+                section.entries + members
         }
         for node in conf.nodeSections {
             for entry in node.entries where entry.key.hasPrefix("ring") && entry.key.hasSuffix("_addr") {
