@@ -110,6 +110,7 @@ Part.core.systemLibrary("CZstd", pkgConfig: "libzstd")
 Part.core.module("Captures", ["CBzip2", "CLZ4", "CLZMA", "CPcap", "CZlib", "CZstd", "WireFormat"], heat: .hot)
 Part.core.module("Reporting", ["CCrypto"], embedsFiles: true)
 Part.core.module("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", logging], heat: .hot)
+Part.core.module("Masking")
 Part.core.module("Unpacking", ["CArchive"])
 Part.core.module("YAMLReading", ["CLibYAML", "Reporting"])
 Part.core.module(
@@ -181,6 +182,7 @@ Part.core.tests(
     "LinuxRuntime",
     ["CLinuxNet", "ClusterTransport", "EngineKit", "LinuxRuntime", "TestSupport", "WireFormat", logging]
 )
+Part.core.tests("Masking", ["EngineKit", "Masking"])
 Part.core.tests("NodeProgram", ["EngineKit", "NodeProgram"])
 Part.core.tests(
     "PreflightKit",
@@ -293,7 +295,7 @@ Part.relay.module(
 Part.relay.module(
     "RelayProgram",
     [
-        "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit", "KnetNode", "LinuxRuntime",
+        "Captures", "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit", "KnetNode", "LinuxRuntime",
         "RelayConfiguration", "RelayStatusAPI", "Reporting", "RingRelay", "StatusAPI", "TotemNode", "TotemSecurity",
         "TotemWire", "UpgradeModel", "WireFormat", logging,
     ],
@@ -315,8 +317,9 @@ Part.relay.tests(
 Part.relay.tests(
     "RelayProgram",
     [
-        "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "RelayConfiguration", "RelayProgram",
-        "RelayStatusAPI", "RelayTestSupport", "Reporting", "RingRelay", "StatusAPI", "TestSupport", "UpgradeModel",
+        "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "RelayConfiguration",
+        "RelayProgram", "RelayStatusAPI", "RelayTestSupport", "Reporting", "RingRelay", "StatusAPI", "TestSupport",
+        "TotemWire", "UpgradeModel", "WireFormat", logging,
     ]
 )
 Part.relay.tests("RelayStatusAPI", ["RelayStatusAPI", "RelayTestSupport", "TestSupport", "UpgradeModel"])
@@ -458,12 +461,12 @@ Part.conformance.tests("RingbridgeTesting", ["RingbridgeTesting"])
 
 // MARK: Outages
 
-Part.outages.module("ClusterLogs", ["CArchive", "Unpacking", "WireFormat"])
+Part.outages.module("ClusterLogs", ["CArchive", "Masking", "Unpacking", "WireFormat"])
 Part.outages.module(
     "OutageAnalysis",
     [
-        "Captures", "ClusterLogs", "CmanWire", "Crossing", "Dissection", "Reporting", "TotemSecurity", "TotemWire",
-        "UpgradeModel", "WireFormat",
+        "Captures", "ClusterLogs", "CmanWire", "Crossing", "Dissection", "Masking", "Reporting", "TotemSecurity",
+        "TotemWire", "UpgradeModel", "WireFormat",
     ],
     embedsFiles: true
 )
@@ -514,7 +517,7 @@ Part.upgrade.module(
 )
 Part.upgrade.module(
     "CmanConversion",
-    ["BridgeConfiguration", "Configuration", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat"],
+    ["BridgeConfiguration", "Configuration", "Masking", "PreflightKit", "Reporting", "UpgradeModel", "WireFormat"],
     heat: .cold,
     embedsFiles: true
 )
@@ -526,7 +529,7 @@ Part.upgrade.module(
 )
 Part.upgrade.module(
     "UpgradeDriver",
-    ["Applications", "CmanTools", "EngineKit", "Reporting", "UpgradeModel", "WireFormat"],
+    ["Applications", "CmanTools", "EngineKit", "Masking", "Reporting", "UpgradeModel", "WireFormat"],
     heat: .cold
 )
 Part.upgrade.module("ModelClusters", ["Applications", "CmanTools", "UpgradeDriver", "UpgradeModel"], heat: .cold)
@@ -534,8 +537,8 @@ Part.upgrade.module(
     "UpgradeAgent",
     [
         "Applications", "BridgeStatusAPI", "Bridging", "CCrypto", "CLinuxNet", "Captures", "ClusterTransport",
-        "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Preflight",
-        "PreflightKit", "RelayConfiguration", "RelayStatusAPI", "Reporting", "StatusQueries", "TotemNode",
+        "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "Masking", "PacemakerPreflight",
+        "Preflight", "PreflightKit", "RelayConfiguration", "RelayStatusAPI", "Reporting", "StatusQueries", "TotemNode",
         "TotemSecurity", "TotemWire", "UpgradeDriver", "UpgradeModel", "WireFormat",
     ],
     heat: .cold,
@@ -545,9 +548,9 @@ Part.upgrade.module(
     "UpgradeWorkstation",
     [
         "Applications", "BridgeConfiguration", "BridgePreflight", "CLinuxNet", "ClusterServices", "CmanConversion",
-        "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
-        "PacemakerPreflight", "Preflight", "PreflightKit", "Rehearsal", "RelayConfiguration", "Reporting", "TotemWire",
-        "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat", "YAMLReading",
+        "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "Masking", "PacemakerPreflight",
+        "Preflight", "PreflightKit", "Rehearsal", "RelayConfiguration", "Reporting", "TotemWire", "UpgradeAgent",
+        "UpgradeDriver", "UpgradeModel", "WireFormat", "YAMLReading",
     ],
     heat: .cold,
     embedsFiles: true
@@ -590,7 +593,7 @@ Part.upgrade.tests(
     "UpgradeWorkstation",
     [
         "Applications", "CmanConversion", "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
-        "ModelClusters", "PacemakerPreflight", "Preflight", "PreflightKit", "Reporting", "TestSupport",
+        "Masking", "ModelClusters", "PacemakerPreflight", "Preflight", "PreflightKit", "Reporting", "TestSupport",
         "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "UpgradeWorkstation", "WireFormat",
     ]
 )
@@ -685,9 +688,9 @@ Part.command.tests(
 Part.command.tests(
     "Program",
     [
-        "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures", "ClusterTransport", "DemoCluster", "KnetNode",
-        "Laboratory", "LaboratorySupport", "LinuxRuntime", "NodeProgram", "StatusQueries", "TestSupport", "TotemNode",
-        "TotemSecurity", "TotemWire", "WireFormat", "ringbridge",
+        "BridgeProgram", "BridgeStatusAPI", "Bridging", "Captures", "ClusterTransport", "DemoCluster", "EngineKit",
+        "KnetNode", "Laboratory", "LaboratorySupport", "LinuxRuntime", "NodeProgram", "StatusQueries", "TestSupport",
+        "TotemNode", "TotemSecurity", "TotemWire", "WireFormat", "ringbridge",
     ]
 )
 

@@ -85,7 +85,7 @@ struct AnalyzeCommand: ParsableCommand {
 
     @Option(
         name: .customLong("html"),
-        help: ArgumentHelp("Also write the report, with charts, to this HTML file.", valueName: "file"),
+        help: ArgumentHelp("Also write the report, with charts, to this private HTML file.", valueName: "file"),
         completion: .file()
     )
     var page: String?
@@ -237,7 +237,7 @@ struct AnalyzeCommand: ParsableCommand {
         if let page {
             var html = TextBuffer()
             analysis.appendPage(to: &html)
-            try PageFile.write(finished(html), to: page)
+            try PageFile.write(finished(html), to: page, isPrivate: true)
         }
         try output.flush()
     }

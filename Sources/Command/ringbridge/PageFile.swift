@@ -20,5 +20,7 @@ enum PageFile {
     }
 
     /// Writes `page`, which may replace another one.
-    static func write(_ page: String, to path: String) throws { try NewFile.write(page, to: path, replaces: true) }
+    static func write(_ page: String, to path: String, isPrivate: Bool) throws {
+        try NewFile.write(page, to: path, replaces: true, isPrivate: isPrivate)
+    }
 }

@@ -93,7 +93,7 @@ struct RehearseCommand: ParsableCommand {
             } else {
                 rehearsal.run(command: command) { Self.showProgress($0, of: $1) }
             }
-        if let page { try PageFile.write(report.page, to: page) }
+        if let page { try PageFile.write(report.page, to: page, isPrivate: false) }
         print(json ? try report.json() : report.text, terminator: "")
         throw ExitCode(report.hasPassed ? 0 : 1)
     }

@@ -5,6 +5,7 @@ import DaemonQueries
 import EngineKit
 import Glibc
 import LinuxRuntime
+import Masking
 import PacemakerPreflight
 import Reporting
 import StatusQueries
@@ -62,6 +63,7 @@ package final class Agent {
                 }
                 let envelope = try JSON.read(AgentProtocol.Envelope.self, from: line.utf8)
                 QueryDeadline.follow(envelope)
+                Secrets.learn(envelope.secrets ?? [])
                 switch envelope.request {
                 case .query(let query): reply = try answer(query, envelope)
                 case .change(let change):

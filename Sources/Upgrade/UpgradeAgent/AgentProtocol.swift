@@ -29,6 +29,8 @@ package enum AgentProtocol {
         package var answerLifetime = UpgradePlan.usualAnswerLifetime
         /// The content of the request's files, by name. Keys travel here, and never in an argument list.
         var contents: [String: [UInt8]]
+        /// The passwords of the configuration, which the node masks in what its tools print.
+        package var secrets: [String]?
 
         package init(_ request: AgentRequest, owner: Owner, node: String, host: String?, contents: [String: [UInt8]]) {
             self.request = request

@@ -1,6 +1,7 @@
 import DaemonQueries
 import EngineKit
 import LinuxRuntime
+import Masking
 import UpgradeDriver
 
 /// Asks one device about the plugs of nodes. Nothing is switched. The cited files are those of Pacemaker 2.1.5.

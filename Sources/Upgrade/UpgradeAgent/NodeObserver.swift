@@ -3,6 +3,7 @@ import DaemonQueries
 import EngineKit
 import Glibc
 import LinuxRuntime
+import Masking
 import RelayStatusAPI
 import StatusQueries
 import Synchronization

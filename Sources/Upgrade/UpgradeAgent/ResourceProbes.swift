@@ -3,6 +3,7 @@ import DaemonQueries
 import EngineKit
 import FoundationEssentials
 import LinuxRuntime
+import Masking
 import UpgradeDriver
 
 /// Probes and validates the resources as Pacemaker would, but while it cannot react to the answers.

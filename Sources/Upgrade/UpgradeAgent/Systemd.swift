@@ -1,4 +1,5 @@
 import Glibc
+import Masking
 import UpgradeDriver
 
 /// Reads the state of the node's units, and why one has not started.

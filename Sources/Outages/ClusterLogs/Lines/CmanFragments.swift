@@ -1,3 +1,5 @@
+import Masking
+
 /// Joins what the cman generation spreads over several lines into the events that later daemons log in one.
 struct CmanFragments {
     private typealias Following = ArraySlice<LogStream.Entry>
@@ -48,7 +50,8 @@ struct CmanFragments {
             return [.unrecognised]
         case .cman(.fragment(.failure(let action, let resource))):
             let service = following.lazy.compactMap(\.kind.service).first ?? resource
-            return [.pacemaker(.result(PacemakerEvent.Operation(service, action, on: nil, .failed(entry.text))))]
+            let reason = Secrets.masked(entry.text)
+            return [.pacemaker(.result(PacemakerEvent.Operation(service, action, on: nil, .failed(reason))))]
         case .cman(.fragment(let fragment)):
             if [.present, .left, .joined].contains(fragment) { list = fragment }
             return []

@@ -1,3 +1,5 @@
+import Masking
+
 /// A daemon's message, and the events that it maps to.
 struct MessageRule: Sendable {
     /// The texts that a pattern's `{}` matched.
@@ -14,12 +16,13 @@ struct MessageRule: Sendable {
         /// The time of the line.
         let time: Timestamp?
 
-        subscript(index: Int) -> String { all[index].prefix(Self.textLimit).text }
+        /// Reports quote these parts without their line, so they have no secrets.
+        subscript(index: Int) -> String { Secrets.masked(all[index].prefix(Self.textLimit).text) }
 
         /// The first word, without punctuation after it.
         func word(_ index: Int) -> String {
             var rest = all[index].prefix(Self.textLimit)
-            return rest.word(until: ",;").text
+            return Secrets.masked(rest.word(until: ",;").text)
         }
 
         /// The number that the text begins with, if it fits.

@@ -1,5 +1,6 @@
 import Dissection
 import Glibc
+import Masking
 import Reporting
 import TotemWire
 import WireFormat
@@ -114,18 +115,18 @@ struct Wording {
         return "\(scaled / Int(scale))." + String(repeating: "0", count: max(0, digits - rest.count)) + rest
     }
 
-    /// A log message without Pacemaker's padding, and without terminal control characters.
+    /// A log message without Pacemaker's padding, secrets and terminal control characters.
     static func line(_ text: String) -> String {
         // rsyslog escapes tabs and newlines.
         let hasEscapes = text.utf8.contains(UInt8(ascii: "#"))
         let plain = hasEscapes ? text.replacing("#011", with: " ").replacing("#012", with: " ") : text
-        return plain.split(whereSeparator: \.isWhitespace).joined(separator: " ").visible
+        return Secrets.masked(plain.split(whereSeparator: \.isWhitespace).joined(separator: " ")).visible
     }
 
-    /// Untrusted text without terminal control characters.
+    /// Untrusted text without secrets and terminal control characters.
     static func text(_ bytes: [UInt8]) -> String {
         var text = TextBuffer()
         bytes.withUnsafeBytes { text.append(foreign: $0) }
-        return String(decoding: text.bytes, as: UTF8.self)
+        return Secrets.masked(String(decoding: text.bytes, as: UTF8.self))
     }
 }

@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import Masking
 import WireFormat
 
 /// The packets that a sequence diagram shows: all of a short capture, and those around notable events of a long one.
@@ -54,7 +55,7 @@ struct PacketExcerpt {
         )
     }
 
-    func detail(of entry: Entry) -> String { String(decoding: text[entry.detail], as: UTF8.self) }
+    func detail(of entry: Entry) -> String { Secrets.masked(String(decoding: text[entry.detail], as: UTF8.self)) }
 
     /// At most `limit` packets: all, or those around `frames`, with priority for the first frames in the list.
     func selection(around frames: [Int], limit: Int) -> [Entry] {

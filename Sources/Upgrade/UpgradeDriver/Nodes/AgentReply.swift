@@ -1,5 +1,6 @@
 import Applications
 import CmanTools
+import Masking
 import Reporting
 import UpgradeModel
 

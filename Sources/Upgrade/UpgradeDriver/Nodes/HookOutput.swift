@@ -1,3 +1,5 @@
+import Masking
+
 /// The output of a hook. docs/upgrade/hooks.md defines the lines that are meant for the driver.
 public struct HookOutput: Sendable {
     private enum Keyword: String {

@@ -1,3 +1,4 @@
+import Masking
 import Reporting
 
 /// Asks a new system to start a service in isolation, while that still runs elsewhere (docs/upgrade/test-start.md).

@@ -1,4 +1,5 @@
 import Applications
+import Masking
 import UpgradeModel
 
 /// Everything outside the driver: nodes, hooks, the plan's directory and the clock.

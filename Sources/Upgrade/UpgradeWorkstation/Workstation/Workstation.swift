@@ -4,6 +4,7 @@ import DaemonQueries
 import EngineKit
 import Glibc
 import LinuxRuntime
+import Masking
 import Reporting
 import Synchronization
 import UpgradeAgent
@@ -68,6 +69,7 @@ package final class Workstation: UpgradeSite {
         cman = plan.cman
         order = plan.order
         answerLifetime = plan.answerLifetime
+        Secrets.learn(directory.configuredSecrets)
         // `PlanDirectory.plan` has verified the file.
         clusterConf = plan.cman.flatMap {
             try? PlannedClusterConf(directory.content(of: $0.clusterConf), nodes: plan.nodes)
@@ -261,6 +263,7 @@ package final class Workstation: UpgradeSite {
         envelope.ring.own = addresses(of: name)
         envelope.ring.peers = nodes.keys.sorted().filter { $0 != name }.map(addresses)
         envelope.answerLifetime = answerLifetime
+        envelope.secrets = Secrets.knownValues
         return Array(try JSON.line(envelope).utf8)
     }
 
@@ -328,6 +331,7 @@ package final class Workstation: UpgradeSite {
 
     package func save(cib: String, as name: String) throws -> String {
         try directory.write(Array(cib.utf8), as: name)
+        Secrets.learn(ConfiguredSecrets.values(in: Array(cib.utf8)))
         return "\(directory.path)/\(name)"
     }
 

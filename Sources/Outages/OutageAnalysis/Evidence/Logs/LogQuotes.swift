@@ -1,4 +1,5 @@
 import ClusterLogs
+import Masking
 import Reporting
 
 /// Makes observations that quote a log line.
@@ -7,7 +8,7 @@ struct LogQuotes {
     let wording: Wording
 
     func quote(_ event: LogEvent) -> String {
-        let text = String(event.text.drop { $0 == " " }.prefix(200)).visible
+        let text = String(Secrets.masked(event.text).drop { $0 == " " }.prefix(200)).visible
         return "\(wording.host(roster[event])) logged \"\(text)\" (\(Citation(event).text))"
     }
 

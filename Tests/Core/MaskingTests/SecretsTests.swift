@@ -1,0 +1,58 @@
+import EngineKit
+import Masking
+import Testing
+
+@Suite struct SecretsTests {
+    /// `%` stands for the secret.
+    private static let forms = [
+        "+ PGPASSWORD=% psql", "host=db password=% user=app", "tool --password % --port 1", "tool --api-key=% -v",
+        "`/usr/bin/mysql -uroot -p% -e x` failed", "fence_ipmilan -l admin -p % -o status", "curl -u % https://a",
+        "{\"password\": % }", "password: %", "proxy_password = % in dnf.conf", "> Authorization: % (401)",
+        "GET https://mirror/repomd.xml?token=% failed", "(root) CMD (mysqldump -u backup -p% shop)",
+        "<nvpair value=% name=\"passwd\"/>", "+  /cib//nvpair[@id='pdu-passwd']:  @value=%",
+        "crm_resource -r pdu -p passwd -v % --force", "crm resource param pdu set passwd %", "cibsecret set a passwd %",
+        "COMMAND=pcs host auth -u hacluster -p % n1", "CREATE USER a IDENTIFIED BY % ;", "echo % | passwd --stdin a",
+        "mount -o user=a,pass=% //a/b", "snmpwalk -c % pdu", "ldapsearch -w % -x",
+    ]
+
+    @Test(arguments: 1...10 as ClosedRange<UInt64>) func onlyTheSecretIsReplaced(seed: UInt64) {
+        var random = RandomSource(seed: seed)
+        let word = "Z" + String((0..<seed).compactMap { _ in "Z@:=&é-".randomElement(using: &random) })
+        for form in Self.forms {
+            for secret in [word, "'\(word) \(word)'", "\"\(word)\\\" \(word)\""] {
+                let value = form.contains("Authorization") ? "Basic \(secret)" : secret
+                #expect(Secrets.masked(form.replacing("%", with: value)) == form.replacing("%", with: "***"))
+            }
+        }
+    }
+
+    @Test(arguments: [
+        "Permission denied (publickey,password).", "Access denied (using password: YES)", "token: 3000, token=3000",
+        "/etc/passwd: no such file", "ssh -p 22 root@node1", "mysql --port=3306", "sudo: PWD=/root ; USER=root",
+        "Failed password for root from 10.0.0.1", "cannot reach http://db:8080", "<nvpair name=\"ip\" value=\"a\"/>",
+    ])
+    func anExplanationStaysAsItIs(text: String) { #expect(Secrets.masked(text) == text) }
+
+    @Test(arguments: [
+        ("sqlplus -s shop/canary@db @/opt/a.sql", "sqlplus -s shop/*** @/opt/a.sql"),
+        ("cannot connect to pg://shop:cana", "cannot connect to pg://***"), ("mysql -pmysql db", "mysql -p*** db"),
+    ])
+    func aSecretWithinAWordIsReplaced(text: String, expected: String) { #expect(Secrets.masked(text) == expected) }
+
+    @Test func aKnownValueNeedsNoMarker() {
+        Secrets.learn(["Qx7", "Qx7 with spaces", "Qx7longer", "Q"])
+        #expect(Secrets.masked("(Qx7) Qx7 with spaces aQx7longer1 Qx77 Q") == "(***) *** a***1 Qx77 Q")
+        #expect(Secrets.masked("passwd=Qx7 with spaces failed") == "passwd=*** failed")
+    }
+
+    @Test(
+        arguments: [
+            ("passwd", "a b", ["a b"]), ("pass", "a", ["a"]), ("hexadecimal_kg", "0a", ["0a"]),
+            ("options", "user=u,password=a,uid=5", ["a", "a,uid=5"]), ("url", "pg://u:a@db", ["a"]),
+            ("passwd_script", "/bin/a", []), ("token", "21000", []), ("passwd", "lrm://", []),
+        ] as [(String, String, [String])]
+    )
+    func theSecretsOfAParameter(name: String, value: String, secrets: [String]) {
+        #expect(Secrets.values(inParameter: name, value) == secrets)
+    }
+}
