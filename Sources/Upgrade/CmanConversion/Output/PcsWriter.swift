@@ -1,4 +1,5 @@
 import BridgeConfiguration
+import Masking
 import Reporting
 
 /// Writes a configuration as a script of commands that both pcs 0.11 and 0.12 accept.
@@ -33,6 +34,9 @@ enum PcsWriter {
         sections.append(("Where each service has run, for its failback", configuration.primitives.map(create)))
         sections.append(("Constraints", configuration.constraints.map(command)))
         sections.append(("Legacy nodes, for which pcs has no command", configuration.legacyNodes.map(markAsLegacy)))
+        let members = configuration.clones.flatMap(\.members) + configuration.groups.flatMap(\.members)
+        let all = configuration.fenceDevices + members + configuration.primitives
+        sections.append(("Passwords, which any user could read in the arguments of pcs", all.flatMap(settingSecrets)))
         return header + sections.filter { !$1.isEmpty }.map { "\n# \($0)\n\($1.joined())" }.joined()
     }
 
@@ -62,7 +66,9 @@ enum PcsWriter {
     private static func create(_ command: String, _ primitive: PacemakerConfiguration.Primitive, agent: String)
         -> String
     {
-        var lines = [[command, "create", "--no-default-ops", primitive.id, agent] + words(primitive.parameters)]
+        // pcs still checks the names of these parameters, and may demand that their values are unique.
+        let parameters = primitive.parameters.merging(secrets(of: primitive)) { _, _ in "set-later-\(primitive.id)" }
+        var lines = [[command, "create", "--no-default-ops", primitive.id, agent] + words(parameters)]
         // The agent detects the type, although its metadata calls the parameter required.
         let lacksType = primitive.agent == .heartbeat("Filesystem") && primitive.parameters["fstype"] == nil
         // The wrapper's metadata cannot list the parameters of the agent that it runs.
@@ -70,6 +76,21 @@ enum PcsWriter {
         lines += primitive.operations.map { ["op", $0.name.rawValue] + words($0.attributes) }
         if !primitive.meta.isEmpty { lines.append(["meta"] + words(primitive.meta)) }
         return pcs(lines: lines)
+    }
+
+    private static func secrets(of primitive: PacemakerConfiguration.Primitive) -> PacemakerConfiguration.Attributes {
+        primitive.parameters.filter { !Secrets.values(inParameter: $0.key, $0.value).isEmpty }
+    }
+
+    /// printf is part of the shell, so no process has its arguments.
+    private static func settingSecrets(of primitive: PacemakerConfiguration.Primitive) -> [String] {
+        secrets(of: primitive).sortedByKey.map { name, value in
+            let attributes = [("id", "\(primitive.id)-instance_attributes-\(name)"), ("name", name), ("value", value)]
+            let pair = "<nvpair" + attributes.map { " \($0)=\"\(XMLText.attribute($1))\"" }.joined() + "/>"
+            let path = "//primitive[@id=\"\(primitive.id)\"]/instance_attributes/nvpair[@name=\"\(name)\"]"
+            let replace = Shell.line(["cibadmin", "--replace", "--xpath", path, "--xml-pipe"])
+            return "printf %s \(Shell.quoted(pair)) |\n    CIB_file=$cib \(replace)\n"
+        }
     }
 
     private static func command(_ constraint: PacemakerConfiguration.Constraint) -> String {
