@@ -63,7 +63,8 @@ def _start_monitor(node: Node) -> None:
         "--no-new-privs",
         f"--bounding-set=-all{kept}",
     ]
-    command = f"{shlex.join(confined)} {unit.last('ExecStart', '')}{' --cluster' * (not node.has_ringbridge)}"
+    options = "--listen 127.0.0.1:9809" + " --cluster" * (not node.has_ringbridge)
+    command = f"{shlex.join(confined)} {unit.last('ExecStart', '')} {options}"
     node.drop_in(MONITOR, "confined.conf", f"ExecStart=\nExecStart={command}\n")
     node.services.start(MONITOR)
 
