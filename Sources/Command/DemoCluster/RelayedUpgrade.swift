@@ -1,3 +1,4 @@
+import EngineKit
 import FoundationEssentials
 import Glibc
 import LinuxRuntime
@@ -49,8 +50,11 @@ extension Demonstration {
             output: .null,
             error: .file(log)
         )
+        // The demo stands in for the guard, which would kill a real corosync of this host if the relay failed.
+        let heartbeat = try Heartbeat(path: files.path("relay.beat"))
         try wait("the relay is ready") {
-            (try? String(contentsOfFile: log, encoding: .utf8))?.contains("ready") ?? false
+            heartbeat.watch(at: MonotonicClock.now())
+            return (try? String(contentsOfFile: log, encoding: .utf8))?.contains("ready") ?? false
         }
     }
 }

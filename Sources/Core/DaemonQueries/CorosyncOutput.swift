@@ -136,10 +136,10 @@ extension CorosyncState {
 }
 
 /// The lines `KEY (TYPE) = VALUE` that corosync-cmapctl prints.
-struct CmapKeys {
-    private(set) var values: [String: String] = [:]
+package struct CmapKeys {
+    package private(set) var values: [String: String] = [:]
 
-    init(_ text: String) {
+    package init(_ text: String) {
         for line in text.split(separator: "\n") {
             let parts = line.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: false)
             if parts.count == 4, parts[2] == "=" { values[String(parts[0])] = String(parts[3]) }

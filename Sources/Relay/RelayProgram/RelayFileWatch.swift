@@ -23,6 +23,7 @@ final class RelayFileWatch: Sendable {
         var completion: RelayCompletion
         var isRecorded = false
         var recordFailure: String?
+        var running: SavedRelay.Timeouts?
     }
 
     /// Readable when `result` has changed.
@@ -55,6 +56,7 @@ final class RelayFileWatch: Sendable {
             let (inputs, completion) = wanted.withLock { $0 }
             var next = record(completion)
             next.edit = result.edit
+            next.running = RunningTimeouts.published
             publish(next)
             // After the commit, edits of the files no longer concern the relay.
             next.edit =

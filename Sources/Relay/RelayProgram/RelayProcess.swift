@@ -30,6 +30,8 @@ struct RelayProcess: LoopParticipant {
     private var beatPeriod: Interval
     /// Whether systemd has been notified that corosync can start.
     private var isReady = false
+    /// Until a guard watches, corosync must not start. Nil after that, and in a restart, which must never wait.
+    private var guardWait: GuardWait?
     /// Whether the daemon's packets are redirected to the relay.
     private var intercepts = false
     /// Whether a running daemon's packets do not reach this relay. The relay then stops its heartbeat, and the guard
@@ -44,6 +46,14 @@ struct RelayProcess: LoopParticipant {
 
     private(set) var isFinished = false
 
+    private enum GuardWait {
+        case silent(until: Instant)
+        case logged
+    }
+
+    /// A guard that starts together with the relay needs no mention in the log.
+    private static let usualGuardDelay = Interval.seconds(2)
+    private static let guardPollPeriod = Interval.milliseconds(50)
     /// The interval for checking the files and updating the status.
     private static let checkPeriod = Interval.seconds(1)
     /// The minimum interval between file checks that are triggered by an unknown node.
@@ -71,7 +81,9 @@ struct RelayProcess: LoopParticipant {
         self.heartbeat = heartbeat
         self.logger = logger
         daemon = PortWatch(Endpoint(node.address, settings.newPort))
-        let recorder = try RelayRecorder(logger: logger)
+        let isRestart = daemon.isTaken || SavedRelay.hasBeenReady
+        guardWait = isRestart ? nil : .silent(until: MonotonicClock.now() + Self.usualGuardDelay)
+        let recorder = try RelayRecorder(keepsPayloads: !settings.isEncrypted, logger: logger)
         // If the daemon has been talking to its peers directly since the bypass, the relay must not send anything in
         // their names.
         let isSilent = heartbeat.timeouts == nil && (record.completion.isBypassed || daemon.isTaken)
@@ -135,6 +147,7 @@ struct RelayProcess: LoopParticipant {
 
     var nextDeadline: Instant? {
         var next = min(nextCheck + beatPeriod / 2, lastBeat + beatPeriod)
+        if intercepts, guardWait != nil { next = min(next, lastBeat + Self.guardPollPeriod) }
         if let deadline = engine.nextDeadline { next = min(next, deadline) }
         if let deadline = sockets.nextDeadline { next = min(next, deadline) }
         return next
@@ -199,6 +212,7 @@ struct RelayProcess: LoopParticipant {
         // The loop wakes no later than the next beat, so a longer gap means that this process has stalled.
         if intercepts, now > lastBeat + beatPeriod * 3 / 2 { sockets.resume(at: now) }
         beat(at: now)
+        if intercepts, guardWait != nil { announceReadiness(at: now) }
         if nextCheck <= now, !isFinished {
             nextCheck = now + Self.checkPeriod
             check(at: now)
@@ -284,7 +298,7 @@ struct RelayProcess: LoopParticipant {
             nextCheck = now
         case .intercepts(let intercepts):
             if intercepts { intercept(at: now) } else { release(at: now) }
-            announceReadiness()
+            announceReadiness(at: now)
             nextCheck = now
         case .refused(_, .unknownAddress), .refused(_, .unknownNode):
             // The node may just have been added to the files.
@@ -295,9 +309,16 @@ struct RelayProcess: LoopParticipant {
         }
     }
 
-    private mutating func announceReadiness() {
-        guard !isReady, !intercepts || (routed.isEstablished && !routed.isCutOff) else { return }
+    private mutating func announceReadiness(at now: Instant) {
+        guard !isReady, !isFinished, !intercepts || (routed.isEstablished && !routed.isCutOff) else { return }
+        if intercepts, let guardWait, !heartbeat.isWatched(at: now) {
+            guard case .silent(let end) = guardWait, end <= now else { return }
+            self.guardWait = .logged
+            return logger.warning("waiting for a guard, without which corosync must not start: start ringbridge-guard")
+        }
         isReady = true
+        guardWait = nil
+        if intercepts { SavedRelay.noteReadiness() }
         if let action = GuardAction.recorded(), action.needsFencing {
             logger.warning("ready, but \(action.notice)")
         } else {
@@ -339,7 +360,7 @@ struct RelayProcess: LoopParticipant {
         if routed.interfaces != before.interfaces { sockets.renewGroups() }
         guard intercepts else { return }
         if routed.repairs != before.repairs { sockets.resume(at: now) }
-        announceReadiness()
+        announceReadiness(at: now)
     }
 
     /// `status` reports a port that cannot be reopened, and each check retries.
@@ -373,7 +394,8 @@ struct RelayProcess: LoopParticipant {
         let reload = RelayReload(
             engine.completion.phase == .committed ? nil : found.edit,
             of: setup,
-            ring: hasDaemon ? ring : nil
+            ring: hasDaemon ? ring : nil,
+            running: found.running
         )
         if !isStopping { follow(reload) }
         files.requestCheck(setup.saved.inputs, engine.completion)

@@ -11,11 +11,11 @@ struct RelayRecorder {
     let old: PacketRecorder
     /// Records the Totem packets to and from the daemon. It omits the knet layer, whose pings the relay answers even
     /// for dead nodes.
-    let daemon: PacketRecorder
+    let daemon: DaemonRecorder
     private let wires: [FlightRecorder]
 
     /// A service writes the files to a directory that survives fencing.
-    init(logger: Logger) throws {
+    init(keepsPayloads: Bool, logger: Logger) throws {
         var limits = FlightRecorder.Limits()
         // The memory is locked, and the host has services to run.
         limits.memory = 2 << 20
@@ -24,7 +24,7 @@ struct RelayRecorder {
             FlightRecorder(directory: directory, name: $0, limits: limits, logger: logger)
         }
         old = try PacketRecorder(path: nil, direction: .all, flight: wires[0], logger: logger)
-        daemon = try PacketRecorder(path: nil, direction: .all, flight: wires[1], logger: logger)
+        daemon = try DaemonRecorder(wires[1], keepsPayloads: keepsPayloads, logger: logger)
     }
 
     var latestFiles: [String] { wires.compactMap(\.latestFile) }

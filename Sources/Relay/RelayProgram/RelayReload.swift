@@ -13,10 +13,16 @@ struct RelayReload: Equatable {
     /// Why the edit cannot be applied.
     private(set) var problem: String?
 
-    /// `ring` is nil if no corosync runs beside the relay.
-    init(_ edit: RelayFileWatch.Edit?, of setup: RelaySetup, ring: RingWatch.State?) {
+    /// `ring` is nil if no corosync runs beside the relay. `running` is what the guard has read from that corosync.
+    init(
+        _ edit: RelayFileWatch.Edit?,
+        of setup: RelaySetup,
+        ring: RingWatch.State?,
+        running: SavedRelay.Timeouts? = nil
+    ) {
         saved = setup.saved
         settings = setup.settings
+        if ring != nil, let running { saved.timeouts.include(running: running) }
         switch edit {
         case nil:
             // The next daemon starts with the values in the files.

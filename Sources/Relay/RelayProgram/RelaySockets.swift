@@ -230,7 +230,7 @@ final class RelaySockets {
             guard place < daemon.sockets.count else { return }
             latest = daemon.sockets[place]
             daemon.receive(place, at: now) { packet, index in
-                recorder.daemon.received(packet, from: daemonEnd, at: Endpoint(others[index].address, daemonEnd.port))
+                recorder.daemon.add(packet, from: daemonEnd, to: Endpoint(others[index].address, daemonEnd.port))
                 body(packet, Endpoint(others[index].address, 0), .daemon(to: others[index].id))
             }
         }
@@ -302,7 +302,7 @@ final class RelaySockets {
             }
         case .daemon(let id):
             guard let index = index(of: id) else { return }
-            recorder.daemon.sent(datagram, from: Endpoint(others[index].address, daemonEnd.port), to: daemonEnd)
+            recorder.daemon.add(datagram, from: Endpoint(others[index].address, daemonEnd.port), to: daemonEnd)
             daemon.deliver(datagram, inNameOf: index, at: now)
         }
     }

@@ -18,7 +18,7 @@ import Testing
         let host: Testbed.Host
         var guardProcess: TestProcess
         var relay: TestProcess
-        private let files: [String]
+        let files: [String]
 
         init() throws {
             let testbed = try Testbed()
@@ -38,7 +38,7 @@ import Testing
             relay = try Self.start("relay", files, on: host, until: "ready")
         }
 
-        private static func start(_ command: String, _ files: [String], on host: Testbed.Host, until text: String)
+        static func start(_ command: String, _ files: [String], on host: Testbed.Host, until text: String)
             throws -> TestProcess
         {
             let process = try host.start(command, [BuiltProgram.path, command] + files)
@@ -136,6 +136,37 @@ import Testing
         let third = try node.startDaemon("corosync", port: 5406)
         _ = try Self.line(of: node.guardProcess, with: "corosync is running again")
         #expect(third.isRunning)
+    }
+
+    @Test func aFirstStartWaitsForAGuardAndARestartDoesNot() throws {
+        let node = try Node()
+        node.guardProcess.killAndWait()
+        // So long does the last look of a guard count.
+        sleep(1)
+        try node.restartRelay()
+        try #require(node.relay.stop())
+
+        // A relay that is killed while it waits has not started yet.
+        for _ in 0..<2 {
+            node.relay.killAndWait()
+            node.relay = try Node.start("relay", node.files, on: node.host, until: "waiting for a guard")
+            #expect(!node.relay.errorLines.contains { $0.contains("ready") })
+        }
+        try node.restartGuard()
+        #expect(try Self.line(of: node.relay, with: "ready").contains("corosync can be started"))
+    }
+
+    @Test func theGuardFollowsATimeoutThatCmapctlHasLowered() throws {
+        let node = try Node()
+        let corosync = try node.host.start("corosync", ["corosync", "-f", "-c", node.files[3]])
+        let lowering = ["corosync-cmapctl", "-s", "totem.token", "u32", "1500"]
+        try #require(waitUntil { (try? node.host.run(lowering)) != nil }, "\(corosync.errorLines)")
+        // 1.4 times the token timeout.
+        let limit = "acts after 2.1"
+        #expect(waitUntil { (try? node.status())?.contains(limit) == true }, "\((try? node.status()) ?? "")")
+        #expect(corosync.isRunning)
+        try node.loseRelay()
+        #expect(waitUntil { !corosync.isRunning })
     }
 
     @Test func withoutSharedStorageTheNoticeEndsWhenCorosyncRunsAgain() throws {

@@ -120,7 +120,7 @@ struct SecurityInteropTests {
     }
 
     @Test func theRelayKeepsWhatItNeeds() throws {
-        let relay = try start(["relay"] + relayFiles + ["--node", "node1"], sign: "ready")
+        let relay = try start(["relay"] + relayFiles + ["--node", "node1"], sign: "waiting for a guard")
         #expect(try privileges(of: relay) == expected([1, 10, 12, 13, 14, 23]))
         let socket = "\(testbed.folder)/relay.sock"
         #expect(try run([Ringbridge.program, "status", "--socket", socket], mayFail: true).contains("relay of node1"))
@@ -130,7 +130,7 @@ struct SecurityInteropTests {
     /// Locked memory is taken from the host's services: stacks and tables that are never used must not be in it.
     @Test func theRelayLocksNoMoreThanItUses() throws {
         try write("new.conf", Self.corosyncConf(port: 5407).replacing("sched_rr: no", with: "sched_rr: yes"))
-        let relay = try start(["relay"] + relayFiles + ["--node", "node1"], sign: "ready")
+        let relay = try start(["relay"] + relayFiles + ["--node", "node1"], sign: "waiting for a guard")
         let pid = try #require(relay.identifier)
         let status = try String(contentsOfFile: "/proc/\(pid)/status", encoding: .utf8).split(separator: "\n")
         func kilobytes(_ name: String) throws -> Int {
@@ -178,7 +178,7 @@ struct SecurityInteropTests {
         )
         try write("new.conf", Self.corosyncConf(port: 5407, network: "10.77.1"))
         let (old, new) = ("\(testbed.folder)/old.conf", "\(testbed.folder)/new.conf")
-        let relay = try start(["relay", "--old", old, "--new", new], sign: "ready")
+        let relay = try start(["relay", "--old", old, "--new", new], sign: "waiting for a guard")
         let member = try testbed.addHost(2, addresses: ["10.77.1.2"])
         let stranger = try testbed.addHost(9, addresses: ["10.77.1.9"])
         func send(to port: Int, from host: Testbed.Host) throws {

@@ -66,6 +66,19 @@ import Testing
         #expect(try RelaySettings(&saved.inputs) == running.settings)
     }
 
+    @Test(arguments: [200, 2000, 9000]) func theGuardFollowsTheRunningTimeouts(token: Int64) throws {
+        let files = try setup()
+        let running = RunningTimeouts.timeouts(
+            in: "runtime.config.totem.token (u32) = \(token)\nruntime.config.totem.consensus (u32) = 3600\n"
+        )
+        let timeouts = RelayReload(nil, of: files, ring: .running(members: [1, 2]), running: running).saved.timeouts
+        #expect(
+            timeouts.forGuard == GuardTimeouts(token: .milliseconds(min(token, 3000)), consensus: .milliseconds(3600))
+        )
+        #expect(timeouts.token == .milliseconds(max(token, 3000)))
+        #expect(RelayReload(nil, of: files, ring: nil, running: running).saved.timeouts == files.saved.timeouts)
+    }
+
     @Test func anAddedNodeIsFollowedByARestart() throws {
         let (running, edited) = (try setup(), try setup(nodes: [1, 2, 3, 4]))
         let reload = reload(to: edited, from: running)

@@ -21,6 +21,27 @@ import Testing
         )
     }
 
+    /// A relay's first start waits for the guard.
+    @Test func theGuardWaitsForNothingThatWaitsForTheRelay() throws {
+        let (relay, guardian) = ("ringbridge-relay.service", "ringbridge-guard.service")
+        #expect(try values(of: "Wants", in: "Unit", of: relay).contains(guardian[...]))
+        for key in ["After", "Requires", "Requisite", "BindsTo"] {
+            #expect(try values(of: key, in: "Unit", of: guardian) == [], "\(key)")
+        }
+        #expect(try values(of: "ExecStartPre", in: "Service", of: guardian) == [])
+        for unit in try FileManager.default.contentsOfDirectory(atPath: Self.directory.path) {
+            #expect(try !values(of: "Before", in: "Unit", of: unit).contains(guardian[...]), "\(unit)")
+        }
+    }
+
+    @Test func theMonitorListensOnItsPrivateSocket() throws {
+        let unit = "ringbridge-monitor.service"
+        #expect(try values(of: "ExecStart", in: "Service", of: unit) == ["/usr/bin/ringbridge", "monitor"])
+        #expect(try values(of: "RuntimeDirectory", in: "Service", of: unit) == ["ringbridge"])
+        // Otherwise its stop would remove the relay's heartbeat.
+        #expect(try values(of: "RuntimeDirectoryPreserve", in: "Service", of: unit) == ["yes"])
+    }
+
     @Test func theGuardCanStartARelayThatOutlivesIt() throws {
         let (relay, guardian) = ("ringbridge-relay.service", "ringbridge-guard.service")
         for key in [

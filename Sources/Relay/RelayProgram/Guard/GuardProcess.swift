@@ -68,6 +68,7 @@ public struct GuardProcess: LoopParticipant {
             isStandIn: isStandIn,
             logger: logger
         )
+        try RunningTimeouts.follow(heartbeatAt: RelayPaths.heartbeat, logger: logger)
         if settings?.usesRealTimePriority ?? true {
             for problem in RealTimePriority.acquire() { logger.warning("\(problem)") }
         }

@@ -31,6 +31,13 @@ struct SavedRelay: Codable, Equatable {
             longestToken = max(longestToken, other.longestToken)
         }
 
+        /// These are no typo, so they count however short they are.
+        mutating func include(running other: Timeouts) {
+            shortestToken = min(shortestToken, other.shortestToken)
+            shortestConsensus = min(shortestConsensus, other.shortestConsensus)
+            longestToken = max(longestToken, other.longestToken)
+        }
+
         var forGuard: GuardTimeouts {
             GuardTimeouts(token: .milliseconds(shortestToken), consensus: .milliseconds(shortestConsensus))
         }
@@ -38,7 +45,7 @@ struct SavedRelay: Codable, Equatable {
         /// After this the daemon has certainly lost its token.
         var token: Interval { .milliseconds(longestToken) }
 
-        fileprivate var isPlausible: Bool {
+        var isPlausible: Bool {
             [shortestToken, shortestConsensus, longestToken].allSatisfy { (1...Int64(UInt32.max)).contains($0) }
         }
     }
@@ -51,6 +58,13 @@ struct SavedRelay: Codable, Equatable {
     var memory: RelayMemory?
 
     private static var path: String { "\(RuntimeDirectory.ofThisBoot)/relay-settings.json" }
+    private static var readinessPath: String { "\(RuntimeDirectory.ofThisBoot)/relay-ready" }
+
+    /// Whether a predecessor has let corosync start, and has not stopped cleanly since.
+    static var hasBeenReady: Bool { access(readinessPath, F_OK) == 0 }
+
+    /// If this fails, a successor still knows a restart by the running daemon.
+    static func noteReadiness() { try? SmallFile.replace(readinessPath, with: []) }
 
     init(_ inputs: RelayInputs, _ settings: RelaySettings, node: UInt32) {
         self.inputs = inputs
@@ -70,7 +84,7 @@ struct SavedRelay: Codable, Equatable {
 
     func write() throws { try SmallFile.replace(Self.path, with: Array(try JSON.line(self).utf8)) }
 
-    static func remove() { unlink(path) }
+    static func remove() { for file in [path, readinessPath] { unlink(file) } }
 }
 
 /// The settings of a relay, with their sources.
