@@ -49,7 +49,9 @@ final class Firewalld {
             let partners = ring.partners(of: address)
             let peers: [IPAddress?] = partners.isEmpty ? [nil] : partners
             return try peers.map { peer in
-                var own = try zone(name, for: peer, isPermanent)
+                // In a cluster of one node, prepare.sh opens the ring's ports only to that node.
+                let source = ring.peers.isEmpty ? address.flatMap { IPAddress($0) } : peer
+                var own = try zone(name, for: source, isPermanent)
                 own.peer = peer?.description
                 for other in try Self.zones(forSource: peer, in: ask("--get-active-zones")) where other != name {
                     let bySource = try zone(other, for: peer, isPermanent)

@@ -1,3 +1,5 @@
+import Reporting
+
 @testable import ModelClusters
 @testable import UpgradeDriver
 
@@ -18,6 +20,9 @@ final class ModelRecords: SystemRecords {
     var resting: Set<FileHost> = []
     /// May fail a copy.
     var willCopy: (_ receiver: FileHost, _ isLast: Bool) throws -> Void = { _, _ in }
+    /// By node, why its leftovers cannot be fetched.
+    var uncollectable: [String: String] = [:]
+    private(set) var collected: [String] = []
     var now: () -> Double = { 0 }
     private(set) var recorded: [Int] = []
     private var saved: [Int] = []
@@ -67,6 +72,16 @@ final class ModelRecords: SystemRecords {
         ledgers[receiver] = recorded
         resting.remove(receiver)
         return FileUpdate()
+    }
+
+    func firewallFindings(accepting accepted: Waivers) -> [Finding] { [] }
+
+    func regroupSharedFiles(on nodes: [String]) -> [String] { [] }
+
+    func collectLeftovers(of node: String) throws -> String? {
+        if let cause = uncollectable[node] { throw DriverFinding(.stepFailed, cause) }
+        collected.append(node)
+        return "\(directory(of: node))/preparation.tar"
     }
 
     func saveFiles(of service: String, from giver: FileHost) { saved = ledgers[giver] ?? [] }

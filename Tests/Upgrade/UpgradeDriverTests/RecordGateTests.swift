@@ -39,6 +39,19 @@ import Testing
         #expect(try cluster.driver().finish(restarts: false).text.contains("not restored: /etc/cron.d/db."))
     }
 
+    @Test(arguments: [false, true]) func finishEndsOnlyOnceNoSecretsAreLeftOnTheNodes(isWaived: Bool) throws {
+        for _ in 0..<2 { _ = try cluster.driver(passing: true).apply() }
+        #expect(records.collected == [])
+        records.uncollectable = ["n2": "no room"]
+        let failure = try cluster.driver().finish(restarts: false)
+        #expect(failure.outcome == .failed)
+        let waiver = try #require(failure.seen.first?.waiver)
+        if !isWaived { records.uncollectable = [:] }
+        let driver = cluster.driver { $0.accepted = Waivers(isWaived ? [waiver] : []) }
+        #expect(try driver.finish(restarts: false).exitStatus == 0)
+        #expect(Set(records.collected) == (isWaived ? ["n1"] : ["n1", "n2"]))
+    }
+
     @Test func aServiceStopsOnlyOnceItsFilesAreUpToDate() throws {
         try #require(try cluster.driver().apply().reason == .firstNode)
         records.calls = []

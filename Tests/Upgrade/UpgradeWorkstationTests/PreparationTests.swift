@@ -30,7 +30,11 @@ import UpgradeDriver
         let installed = Set(new["/tmp/installed"]?.split(separator: "\n") ?? [])
         #expect(installed.isSuperset(of: ["pacemaker", "strace", "hylafax"]))
         #expect(installed.contains(manager == "apt" ? "fence-agents-ipmilan" : "/usr/sbin/fence_ilo4"))
-        #expect(["disable -- till.service", "5405/udp"].allSatisfy { new["/tmp/calls"]?.contains($0) == true })
+        #expect(
+            ["disable -- till.service", #"port="5405" protocol="udp""#].allSatisfy {
+                new["/tmp/calls"]?.contains($0) == true
+            }
+        )
         for path in ["/etc/sysconfig/till", "/etc/rc.d/init.d/functions", "/opt/till/prices", Self.passwords] {
             #expect(try new.must("cat \(path)") == shop.oak[path])
         }
@@ -190,7 +194,7 @@ import UpgradeDriver
         plan.addresses = [address]
         let services = document.services.map { RecordedService($0, in: plan) }
         let script = PreparationScript(for: plan.nodes[0], in: plan, services: services, records: [:])
-        #expect(script.text.contains("\nnfs_ports\n") == needsPorts)
+        #expect(script.text.contains("\nnfs_port mountd port 20048/udp\n") == needsPorts)
     }
 
     @Test func nfsKeepsAPortThatTheAdministratorHasSet() throws {
@@ -201,11 +205,11 @@ import UpgradeDriver
             """
             put /usr/local/bin/nfsconf '#!/bin/sh' 'echo "$*" >> /tmp/calls' \
                 'case $* in "--get mountd port") echo 892 ;; --get*) exit 1 ;; esac'
-            (set +e; . /tmp/copy/prepare_steps.sh; nfs_ports; finish)
+            (set +e; . /tmp/copy/prepare_steps.sh; nfs_port mountd port 20048/udp any; nfs_port statd port 662/tcp any)
             """
         )
         let calls = try #require(shop.new["/tmp/calls"])
-        for port in ["111/tcp", "111/udp", "2049/tcp", "892/tcp", "892/udp", "662/tcp", "32803/tcp", "32769/udp"] {
+        for port in ["892/udp", "662/tcp"] {
             #expect(calls.contains("--add-port=\(port)"))
         }
         #expect(calls.contains("--set statd port 662"))

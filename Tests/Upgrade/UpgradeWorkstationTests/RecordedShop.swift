@@ -87,8 +87,8 @@ struct RecordedShop {
     let across: SystemRecorder
     private let folder: TemporaryFolder
 
-    /// `neighbour` is the element of a further service in cluster.conf.
-    init(manager: String = "dnf", neighbour: String = "") throws {
+    /// `neighbour` is the element of a further service in cluster.conf. The first one listens on `ports`.
+    init(manager: String = "dnf", neighbour: String = "", ports: [UInt16] = []) throws {
         let oak = try MockSystem("\(Self.oldSystem)\n\(Self.ownership)", isOld: true)
         let elm = try MockSystem(Self.oldSystem, isOld: true)
         let new = try MockSystem(Self.newSystem + (manager == "apt" ? "\nmkdir /var/lib/dpkg" : ""))
@@ -103,6 +103,13 @@ struct RecordedShop {
         service.storage?.volumes = [.init(group: "shop", name: nil)]
         plan.cman = CmanPlan(.corosync, clusterConf: .init(name: "", path: "", digest: ""), version: 1)
         plan.cman?.handovers = [.init([service], position: 1)]
+        for (name, address) in [("oak", "10.0.0.1"), ("elm", "10.0.0.2")] {
+            plan.cman?.nodes[name] = CmanPlan.Node()
+            plan.cman?.nodes[name]?.addresses = [address]
+        }
+        var address = ServiceAddress(of: "service:till", address: "10.0.0.80")
+        address.ports = ports.map { .init($0) }
+        plan.addresses = ports.isEmpty ? [] : [address]
         let text = Self.clusterConf.replacing("</rm>", with: "\(neighbour)</rm>")
         let document = try ClusterConfDocument(bytes: Array(text.utf8), file: "cluster.conf")
         let services = RecordedService.all(in: plan, document: document, cib: try CIBElement(Self.cib))

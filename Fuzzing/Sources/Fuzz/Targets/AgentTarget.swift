@@ -2,6 +2,7 @@ import Applications
 import CmanTools
 import UpgradeAgent
 import UpgradeDriver
+import WireFormat
 
 /// A node's output as `ringbridge upgrade` reads it, a hook's output, and the CIB and the tools' output as its agent
 /// does.
@@ -18,6 +19,8 @@ struct AgentTarget: FuzzTarget {
         """,
         "E: Failed to fetch\nringbridge-update a - 1\nringbridge-updates 1\nringbridge-reboot yes\n",
         "public\n  services: ssh\n  ports: 5404-5412/udp\n\trule port port=\"1\" protocol=\"tcp\" accept\n",
+        "*filter\n:INPUT DROP\n:a -\n-A INPUT -i eth+ ! -s 10.0.0.0/8 -j a\n-A a -p tcp --dport 1:80 -j ACCEPT\n",
+        "default via 10.0.0.1 dev eth0\n10.1.0.0/16 dev eth1\n",
         "May 1 03:04:05.678 Initiating stop operation a_stop_0 on n (a_stop_0 on n) confirmed: ok\n",
         "row|150008|f|on||ANY 1 (*)\nrow|streaming|quorum|0|9.5|node2\n",
         "exists device disk:Inconsistent\nexists peer-device replication:SyncTarget out-of-sync:4\n",
@@ -78,6 +81,13 @@ struct AgentTarget: FuzzTarget {
         _ = PackageInventory(listing: text)
         _ = PackageFiles.owners(listing: text)
         _ = FirewallZone(name: "public", listing: text) { _ in String(text.prefix(200)) }
+        let lines = text.split(separator: "\n").map(String.init)
+        for family in [IPAddress.Family.ipv4, .ipv6] {
+            _ = PacketFilter(rules: lines, routes: ["default dev eth0"], of: family).networks(reaching: 80)
+            _ = PacketFilter(rules: ["*filter", "-A INPUT -i eth0 -j DROP"], routes: lines, of: family).networks(
+                reaching: 80
+            )
+        }
         _ = ApplicationOutput.acceptances(of: text)
     }
 }

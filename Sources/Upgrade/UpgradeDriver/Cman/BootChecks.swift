@@ -47,7 +47,7 @@ extension CmanState {
 
     func bootCheck(of side: BootCheck.Side) -> BootCheck {
         var check = BootCheck(plan: plan.id, side: side, nodes: plan.nodes.count)
-        check.addresses = addressesOfAllNodes
+        check.addresses = plan.addressesOfAllNodes
         // A fenced node may boot before the handover of the services that were left to it alone.
         let orphans = Set(oldServices.filter(isOrphaned).map(\.name))
         let given = side == .new ? orphans.union(services(of: journal.removed).map(\.name)) : []
@@ -72,10 +72,14 @@ extension CmanState {
 
     fileprivate var hasFencedUpgradedNode: Bool { !journal.fencedNodes.isDisjoint(with: progress.upgraded) }
     fileprivate var hasTwoSides: Bool { plan.nodes.count > 1 }
+}
 
-    private var addressesOfAllNodes: [String] {
+extension UpgradePlan {
+    /// In a move from cman, every address that a node has before, during or after it.
+    package var addressesOfAllNodes: [String] {
+        guard let cman else { return [] }
         var addresses = cman.bridgeHosts.compactMap(\.spareAddress?.host)
-        for node in plan.nodes {
+        for node in nodes {
             let own = cman[node]
             addresses += node.addresses + [own.oldAddress, own.newAddress, own.secondAddress].compactMap { $0?.host }
             addresses += own.addresses.isEmpty ? [node.name] : own.addresses

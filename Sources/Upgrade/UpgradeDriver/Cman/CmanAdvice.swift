@@ -135,10 +135,10 @@ extension CmanMethod: MethodAdvice {
         guard plan.hasRecords else { return [] }
         let files = (try? site.systemRecords()?.filesLeftBehind()) ?? ["The records cannot be read"]
         return files.map { "\($0)." } + [
-            "On each node, review the files that the preparation has set aside in "
-                + "/var/lib/cluster-preparation/replaced.",
-            "Once you no longer need the old systems' files, delete /var/lib/cluster-preparation on each node, "
-                + "and the records in the plan's directory. Both contain secrets.",
+            "Review the files that the move has set aside, which are in systems/NODE/preparation.tar in the plan's "
+                + "directory.",
+            "Once you no longer need the old systems' files, delete the records in the plan's directory, and any copy "
+                + "that you have made on a node. They contain secrets.",
         ]
     }
 

@@ -96,6 +96,7 @@ extension CmanState {
         let changes: [NodeChange] = cman.temporarySettings.map { .cman(.withdraw($0)) } + [.cman(.removeHold)]
         let actions = changes.flatMap { Action.each($0, on: newNodes.suffix(1)) }
         steps.append(Step(.restore, "remove the temporary settings from the CIB", gates: [gate], actions: actions))
+        release.actions.insert(contentsOf: clearingUp, at: 0)
         return steps + [release]
     }
 

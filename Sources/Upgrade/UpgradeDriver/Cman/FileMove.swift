@@ -35,6 +35,7 @@ struct FileMove {
         case .last: try move.copyLast(move.subjects().filter(\.files.hasData))
         case .settle: try move.settle(observed: observed)
         case .resume: try move.resume(move.subjects())
+        case .clearUp: try method.clearUp(with: records)
         }
     }
 

@@ -13,6 +13,8 @@ struct FileAction: Sendable {
         case settle
         /// Gives an old system that has been restored the files of the services that have waited for it.
         case resume
+        /// Takes the secrets that the move has left on the new systems to the workstation.
+        case clearUp
     }
 
     var kind: Kind
@@ -28,6 +30,7 @@ struct FileAction: Sendable {
         switch kind {
         case .update: "update the files that prepare.sh has restored"
         case .ahead, .last, .resume: "copy the local files that have changed"
+        case .clearUp: "fetch /var/lib/cluster-preparation from each node, and remove it there"
         case .noteOwners, .settle: nil
         }
     }

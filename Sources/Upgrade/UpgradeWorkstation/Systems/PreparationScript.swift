@@ -22,6 +22,9 @@ struct PreparationScript {
     private let needs: [NodeNeeds]
     /// Of all services, because Pacemaker probes each on every node.
     private let mounts: [String]
+    private let openings: PortOpenings
+    /// The services' addresses, which are not a node's own.
+    private let floating: Set<String>
     private var lines: [String] = []
     private var omitted: Set<String> = []
 
@@ -38,6 +41,13 @@ struct PreparationScript {
             NodeNeeds(of: $0, on: node.name, records: records)
         }
         mounts = Set(services.flatMap(\.mounts)).sorted()
+        openings = PortOpenings(
+            of: node.name,
+            in: plan,
+            services: services,
+            firewall: records[node.name]?.survey.firewall
+        )
+        floating = Set(services.flatMap(\.addresses))
         lines = [
             """
             #!/bin/sh
@@ -55,6 +65,7 @@ struct PreparationScript {
         addFiles()
         section("The fence agents, which come from a package or from the files above")
         add("fence_agents", paths(needs.flatMap(\.service.fenceAgents)))
+        addFirewall()
         addEnd()
     }
 
@@ -68,7 +79,6 @@ struct PreparationScript {
     private mutating func addNames() {
         let host = node.host ?? node.name
         let own = plan.cman?.nodes[node.name]
-        let floating = Set(needs.flatMap(\.service.addresses))
         let addresses = ((own?.addresses ?? []) + [own?.newAddress?.host].compactMap(\.self)).filter {
             IPAddress($0)?.isLoopback == false && !floating.contains($0) && !$0.hasPrefix("fe80:")
         }
@@ -198,15 +208,26 @@ struct PreparationScript {
         }
     }
 
-    private mutating func addEnd() {
-        section("The firewall, and the old ssh host keys")
+    private mutating func addFirewall() {
+        section("The firewall. Each port is open to the nodes, and to the clients that the old system has admitted")
+        add("nodes", plan.addressesOfAllNodes.filter { IPAddress($0) != nil && !floating.contains($0) })
         let ports = plan.cman?.ports ?? .usual
         let hasBridge = plan.cman?.bridgeHosts.contains { $0.name == node.name } == true
         let hasLocks = plan.cman?.handovers.contains { $0.storage?.hasLocks == true } == true
-        let tcp = Set(needs.flatMap(\.service.ports)).sorted().map(Int.init) + (hasLocks ? [Self.lockManagerPort] : [])
-        let udp = ports.ring + (hasBridge ? ports.bridge : [])
-        add("open_ports", udp.map { "\($0)/udp" } + tcp.map { "\($0)/tcp" })
-        if needs.contains(where: \.service.servesNFS3) { lines.append("nfs_ports") }
+        for port in ports.ring + (hasBridge ? ports.bridge : []) { add("open_port", ["\(port)/udp"]) }
+        if hasLocks { add("open_port", ["\(Self.lockManagerPort)/tcp"]) }
+        for opening in openings.all {
+            add(opening.setting.isEmpty ? "open_port" : "nfs_port", opening.setting + [opening.name] + opening.sources)
+        }
+        let inexact = openings.inexact
+        add("needs_firewall", openings.restricted)
+        guard !inexact.isEmpty else { return }
+        let subject = "the old firewall's rules for \(inexact.joined(separator: " "))"
+        add("gap", ["\(subject) are not carried over in full: admit the services' other clients yourself"])
+    }
+
+    private mutating func addEnd() {
+        section("The old ssh host keys")
         lines.append("host_keys")
         if records[node.name] == nil { note([node.name]) { "\($0) has no record, and so no host keys" } }
         for source in plan.order {

@@ -39,6 +39,7 @@ extension CmanPlanner {
             .warn($0, remedy: "copy to the new systems what they need", about: "systems")
         }
         planner.findings += try cman.services.flatMap { try unmovableFiles(of: $0.name, in: records) }
+        planner.findings += try records.firewallFindings(accepting: planner.request.accepted)
         let stopped = cman.services.map(\.name).filter { owners[$0] == nil }
         if !stopped.isEmpty {
             let summary = "only a running service shows its open files and its data's owners"

@@ -4,7 +4,7 @@ import UpgradeDriver
 
 /// The Python programs in Scripts. They reach a node as arguments, and so leave no file there.
 enum RecordProgram {
-    case oldSurvey, oldFiles, newSurvey, newFiles, fileCopy, archive
+    case oldSurvey, oldFiles, newSurvey, newFiles, fileCopy, archive, leftovers
 
     /// In the order of their imports. The last one has `main`.
     private var modules: [String] {
@@ -17,7 +17,7 @@ enum RecordProgram {
                 "old_accounts", EmbeddedFiles.old_accounts_py, "old_logs", EmbeddedFiles.old_logs_py,
                 "old_needs", EmbeddedFiles.old_needs_py,
                 "old_related", EmbeddedFiles.old_related_py, "old_unsaved", EmbeddedFiles.old_unsaved_py,
-                "old_survey", EmbeddedFiles.old_survey_py,
+                "old_firewall", EmbeddedFiles.old_firewall_py, "old_survey", EmbeddedFiles.old_survey_py,
             ]
         case .fileCopy:
             Self.oldFiles.modules + [
@@ -30,6 +30,7 @@ enum RecordProgram {
                 "old_packages", EmbeddedFiles.old_packages_py, "local_disks", EmbeddedFiles.local_disks_py,
                 "old_archive", EmbeddedFiles.old_archive_py,
             ]
+        case .leftovers: Self.oldFiles.modules + ["new_leftovers", EmbeddedFiles.new_leftovers_py]
         case .newFiles: common + ["new_files", EmbeddedFiles.new_files_py]
         case .newSurvey: Self.newFiles.modules + ["new_survey", EmbeddedFiles.new_survey_py]
         }

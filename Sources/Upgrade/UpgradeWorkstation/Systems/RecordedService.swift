@@ -2,6 +2,7 @@ import CmanConversion
 import CmanTools
 import Configuration
 import DaemonQueries
+import Masking
 import UpgradeAgent
 import UpgradeDriver
 
@@ -34,6 +35,7 @@ struct RecordedService: Sendable {
     var mounts: [String] = []
     var addresses: [String] = []
     var ports: [UInt16] = []
+    var servesNFS = false
     /// Whether clients may use NFS version 3. They cannot if `plan` has reached the server, but not its rpcbind.
     var servesNFS3 = false
     /// The init scripts, by name.
@@ -52,6 +54,7 @@ struct RecordedService: Sendable {
     init(_ service: LegacyService, in plan: UpgradePlan) {
         self.init(name: service.name, nodes: service.nodes)
         ports = plan.addresses.filter { $0.service == name }.flatMap(\.ports).map(\.number)
+        servesNFS = service.servesNFS
         let hasServer = ports.contains(ServiceAddress.Port.nfs)
         servesNFS3 = hasServer ? ports.contains(ServiceAddress.Port.rpcbind) : service.servesNFS
         addresses = service.resources.compactMap(\.address)
@@ -66,8 +69,9 @@ struct RecordedService: Sendable {
                 agents.append("\(AgentInstaller.oldAgents)/\(type).sh")
             }
             let attributes = service.wrapperParameters(of: resource).filter { !Self.isPlain($0.key) }
-            values += attributes.sorted { $0.key < $1.key }.map {
-                $0.key.contains("user") ? "user \($0.value)" : $0.value
+            values += attributes.sorted { $0.key < $1.key }.map { name, value in
+                let text = Self.withoutSecrets(value, of: name)
+                return name.contains("user") ? "user \(text)" : text
             }
             values += Self.impliedFiles(of: resource)
             if let script = resource.initScript { scripts.append(script) }
@@ -81,7 +85,12 @@ struct RecordedService: Sendable {
         devices.types = resources.filter { $0.standard == "ocf" }.map(\.type)
         for device in resources where device.standard == "stonith" {
             devices.types.append(device.type)
-            devices.values += fenceAttributes.compactMap { device[$0] }
+            for name in fenceAttributes {
+                guard let value = device[name] else { continue }
+                // A command such as `echo WORD` has the password itself.
+                let paths = value.split(separator: " ").filter { $0.hasPrefix("/") }.map(String.init)
+                devices.values += name.hasSuffix("_script") ? paths : [value]
+            }
             let path = "/usr/sbin/\(device.type)"
             devices.values += [path, "/sbin/\(device.type)"]
             if device.type != AgentInstaller.confirmingAgent, !devices.fenceAgents.contains(path) {
@@ -106,6 +115,12 @@ struct RecordedService: Sendable {
     }
 
     /// Any user of the node can read the survey's arguments, so they have no password.
+    private static func withoutSecrets(_ value: String, of attribute: String) -> String {
+        Secrets.values(inParameter: attribute, value).isEmpty
+            ? value
+            : value.split(separator: " ").filter { $0.hasPrefix("/") && !$0.contains("=") }.joined(separator: " ")
+    }
+
     private static func isPlain(_ attribute: String) -> Bool {
         plainAttributes.contains(attribute)
             || ["rgmanager_", "parent_", "service_"].contains(where: attribute.hasPrefix)

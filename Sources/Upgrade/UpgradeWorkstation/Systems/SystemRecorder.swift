@@ -40,7 +40,7 @@ struct SystemRecorder: SystemRecords {
     var limits = Limits()
     var accepted: Waivers = []
 
-    private var mounts: [String] { Set(services.flatMap(\.mounts)).sorted() }
+    var mounts: [String] { Set(services.flatMap(\.mounts)).sorted() }
 
     /// For a transfer of `trees` over a slow line.
     static func seconds(for trees: some Sequence<SystemSurvey.Tree>) -> Int {

@@ -103,6 +103,22 @@ struct SystemSurvey: Codable, Sendable {
         var ownerFacts: [String] = []
     }
 
+    /// As Scripts/old_firewall.py prints it.
+    struct Firewall: Codable, Sendable {
+        /// The lines of `iptables-save` and `ip route`; nil if they are unknown, or not needed.
+        struct Family: Codable, Sendable {
+            var rules: [String]?
+            var routes: [String]?
+        }
+
+        var ipv4: Family
+        var ipv6: Family
+        /// By their variable in /etc/sysconfig/nfs.
+        var nfsPorts: [String: UInt16] = [:]
+        /// Whether hosts.deny or hosts.allow refuses anybody.
+        var hasWrappers = false
+    }
+
     /// Linux limits one argument to 128 KiB.
     private static let stockLimit = 100_000
 
@@ -114,6 +130,8 @@ struct SystemSurvey: Codable, Sendable {
     /// The lines of /etc/hosts.
     var hosts: [[String]] = []
     var hasBashAsShell = false
+    /// Nil in a record of version 1.1.0.
+    var firewall: Firewall?
     var etcVersion = ""
     /// The files without which /etc fits.
     var oversized: [String] = []

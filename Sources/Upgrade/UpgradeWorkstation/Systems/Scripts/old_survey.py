@@ -15,6 +15,7 @@ from node_text import PASSWORD_FILE_LIMIT, answer, digest, is_printable, names_i
 from node_text import expanded, mentions, secrets_in  # isort: skip
 from old_accounts import owners_of
 from old_files import UNLIMITED, foreign_mounts, loose_mounts, owner, size, version, walk, worth_saving
+from old_firewall import describe_firewall
 from old_logs import Logs
 from old_needs import Needs
 from old_packages import Packages
@@ -310,6 +311,7 @@ def main(arguments):
             "stock": [path for path in stock if path not in scripts],
             "hosts": [fields for fields in hosts if fields[1:]],
             "hasBashAsShell": os.path.basename(os.path.realpath("/bin/sh")) == "bash",
+            "firewall": describe_firewall(),
             "etcVersion": version(worth_saving(etc)),
             "oversized": oversized,
             "otherFiles": others[:FILE_LIMIT],

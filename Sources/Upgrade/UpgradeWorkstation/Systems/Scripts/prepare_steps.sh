@@ -11,7 +11,7 @@ lvm_conf=/etc/lvm/lvm.conf
 lvm_mark='# set by prepare.sh'
 newline='
 '
-option=${1-} failures='' notes='' shared='' claimed='' has_lists='' is_blocked=false has_gaps=false
+option=${1-} failures='' notes='' shared='' claimed='' has_lists='' node_addresses='' is_blocked=false has_gaps=false
 
 has() { command -v "$1" > /dev/null; }
 say() { printf '%s\n' "$1"; }
@@ -223,40 +223,63 @@ init_scripts() {
     [ -e /etc/sysconfig/network ] || write /etc/sysconfig/network NETWORKING=yes
 }
 
-# Usage: open_ports PORT/PROTOCOL... Rules of nftables or iptables are the administrator's own.
-open_ports() {
-    local port
-    if is_active firewalld; then
-        for port; do try firewall-cmd -q --add-port="$port" && try firewall-cmd -q --permanent --add-port="$port"; done
+# Usage: nodes ADDRESS... They may reach every port that the script opens.
+nodes() { node_addresses=$*; }
+
+has_own_rules() { { nft list ruleset; iptables-save; } 2> /dev/null | grep -qiE 'drop|reject'; }
+
+# Usage: rich_rule PORT/PROTOCOL SOURCE
+rich_rule() {
+    local family=ipv4 destination=''
+    case $2 in *:*) family=ipv6 ;; esac
+    case $2 in *,*) destination="destination address=\"${2#*,}\" " ;; esac
+    say "rule family=\"$family\" source address=\"${2%,*}\" ${destination}port port=\"${1%/*}\" protocol=\"${1#*/}\" accept"
+}
+
+# Usage: open_port PORT/PROTOCOL SOURCE... A source is `any`, NETWORK or NETWORK,DESTINATION. Rules of nftables or
+# iptables are the administrator's own.
+open_port() {
+    local port="$1" source sources destination
+    shift
+    sources=$*
+    [ "$sources" = any ] || sources="$sources${sources:+ }$node_addresses"
+    set --
+    for source in $sources; do
+        case $source in
+            any) set -- --add-port="$port" ;;
+            *) set -- "$@" --add-rich-rule="$(rich_rule "$port" "$source")" ;;
+        esac
+    done
+    if [ $# = 0 ]; then
+        gap "the nodes' addresses are unknown: open $port for them"
+    elif is_active firewalld; then
+        try firewall-cmd -q "$@" && try firewall-cmd -q --permanent "$@"
     elif has firewall-offline-cmd; then
-        for port; do try firewall-offline-cmd -q --add-port="$port"; done
+        try firewall-offline-cmd -q "$@"
     elif has ufw; then
-        for port; do try ufw allow "$port"; done
-    elif { nft list ruleset; iptables-save; } 2> /dev/null | grep -qiE 'drop|reject'; then
-        note "this system has firewall rules of its own: let them accept $*"
+        for source in $sources; do
+            case $source in *,*) destination=${source#*,} ;; *) destination=any ;; esac
+            try ufw allow proto "${port#*/}" from "${source%,*}" to "$destination" port "${port%/*}"
+        done
+    elif has_own_rules; then
+        note "this system has firewall rules of its own: let them accept $port from $(say "$sources" | sed 's/,/ to /g')"
     fi
 }
 
-# Usage: fix_nfs_port SECTION KEY PORT PROTOCOL... A port that nfs.conf already has stays.
-fix_nfs_port() {
-    local port protocol
+# Usage: needs_firewall PORT/PROTOCOL... The old system has kept some clients away from these.
+needs_firewall() {
+    is_active firewalld || { has firewall-offline-cmd && [ "$(systemctl is-enabled firewalld)" = enabled ]; } ||
+        grep -qs '^ENABLED=yes' /etc/ufw/ufw.conf || has_own_rules ||
+        gap "no firewall is enabled, so everybody can reach $*, unlike before: enable firewalld or ufw, and repeat this"
+}
+
+# Usage: nfs_port SECTION KEY PORT/PROTOCOL SOURCE... A client of NFS version 3 asks rpcbind for the ports of mounting
+# and locking, which would change with each start. A port that nfs.conf already has stays.
+nfs_port() {
+    local port protocol="${3#*/}"
+    has nfsconf || { gap "this system has no nfsconf: give $1 a fixed port for $protocol, and open it" && return; }
     port=$(nfsconf --get "$1" "$2")
-    case $port in '' | 0) keep /etc/nfs.conf && try nfsconf --set "$1" "$2" "$3" && port=$3 || return ;; esac
+    case $port in '' | 0) port=${3%/*} && keep /etc/nfs.conf && try nfsconf --set "$1" "$2" "$port" || return ;; esac
     shift 3
-    for protocol; do nfs_openings="$nfs_openings $port/$protocol"; done
-}
-
-# A client of NFS version 3 asks rpcbind for the ports of mounting and locking, which would change with each start.
-nfs_ports() {
-    nfs_openings='111/tcp 111/udp 2049/tcp'
-    if has nfsconf; then
-        fix_nfs_port mountd port 20048 tcp udp
-        fix_nfs_port statd port 662 tcp udp
-        fix_nfs_port lockd port 32803 tcp
-        fix_nfs_port lockd udp-port 32769 udp
-    else
-        gap 'this system has no nfsconf: give mountd, statd and lockd fixed ports, and open them for NFS version 3'
-    fi
-    # shellcheck disable=SC2086
-    open_ports $nfs_openings
+    open_port "$port/$protocol" "$@"
 }
