@@ -22,7 +22,7 @@ WAIT_SECONDS = 100
 
 
 def record(machines: Machines, name: str, points: Collection[str]) -> None:
-    cluster = _build(machines, name)
+    cluster = build(machines, name)
     wanted = set(points)
     journal = _Journal(machines.path(WORKSTATION, "plan/journal.ndjson"))
 
@@ -70,7 +70,7 @@ def _directory(machines: Machines, course: str, point: str) -> Path:
     return machines.scratch / f"{course}.{point.replace('/', '.')}"
 
 
-def _build(machines: Machines, name: str) -> Cluster:
+def build(machines: Machines, name: str) -> Cluster:
     machines.restore(None, COURSES[name].nodes)
     cluster = Cluster(machines, State({node: Node(node) for node in COURSES[name].nodes}))
     for hook in COURSES[name].hooks:
