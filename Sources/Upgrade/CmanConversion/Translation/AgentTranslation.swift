@@ -107,7 +107,7 @@ struct AgentTranslation {
             .task,
             "check that `status` of the script returns 3 when it is stopped, "
                 + "and that it needs no OCF_RESKEY variable; otherwise convert with --wrap script",
-            covering: .allBut("that the script needs no OCF_RESKEY variable, and finds the programs that it starts")
+            covering: .all
         )
         return Result(PacemakerConfiguration.Agent(standard: "service", type: name))
     }

@@ -34,7 +34,7 @@ extension CmanPlanner {
         }
         let named = Set(configuredReplicas.compactMap { $0["resource"] })
         for resource in Set(primaries.keys).subtracting(named).sorted() where !hostStorage.isDualPrimary(resource) {
-            let summary = "DRBD's \(resource) is in no <drbd>, so the driver neither promotes it nor checks its copies"
+            let summary = "DRBD's \(resource) is in no <drbd>, so the driver does not promote it"
             let remedy = "give its service a <drbd>, or set it up on the new systems yourself"
             planner.findings.append(.warn(summary, remedy: remedy, about: "storage"))
         }
