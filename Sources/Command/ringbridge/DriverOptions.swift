@@ -96,6 +96,9 @@ struct AnswerOptions: ParsableArguments {
     @Flag(help: "Accept that PostgreSQL is closed until its indexes are rebuilt, if the new systems sort differently.")
     var allowReindex = false
 
+    @Flag(help: "From cman: accept that a cutover separates the old and new nodes of your programs that use cman.")
+    var allowSplitPrograms = false
+
     @Option(
         help: ArgumentHelp(
             "State that a promotable resource keeps no data, so that its switchover needs no proof; repeatable.",
@@ -104,7 +107,7 @@ struct AnswerOptions: ParsableArguments {
     )
     var withoutData: [String] = []
 
-    var isEmpty: Bool { withoutData.isEmpty && oldProgramsMayOpenData == nil && !backupExists && !allowReindex }
+    var isEmpty: Bool { applied(to: PlanAnswers()) == PlanAnswers() }
 
     func applied(to stored: PlanAnswers) -> PlanAnswers {
         var answers = stored
@@ -112,6 +115,7 @@ struct AnswerOptions: ParsableArguments {
         if backupExists { answers.backupExists = true }
         answers.resourcesWithoutData = Set(stored.resourcesWithoutData + withoutData).sorted()
         if allowReindex { answers.allowsReindex = true }
+        if allowSplitPrograms { answers.allowsSplitPrograms = true }
         return answers
     }
 }

@@ -57,13 +57,16 @@ import UpgradeDriver
         }
     }
 
-    @Test func cutoverWarnsOfOtherClientsOfCman() {
-        let stock = "ccsd\nclurgmgrd\nclurgmgrd\n"
-        let findings = CmanClients.findings([("a", stock), ("b", stock + "billing\n"), ("c", nil)])
-        #expect(findings.map(\.severity) == [.warning, .warning])
-        #expect(findings[0].summary.hasPrefix("billing on b may use cman"))
-        #expect(findings[1].summary.hasPrefix("not checked"))
-        #expect(CmanClients.findings([("a", stock)]).map(\.severity) == [.notice])
+    @Test func cutoverAsksAboutOtherClientsOfCman() throws {
+        let stock = "ccsd\nclurgmgrd\nclurgmgrd\nrgmanager\ndlm_controld\n"
+        #expect(CmanClients.question([("a", stock), ("b", "")]) == nil)
+        let open = try #require(CmanClients.question([("a", stock), ("b", stock + "billing\n")]))
+        #expect(open.text.contains("and billing on b may use cman."))
+        #expect(CmanClients.question([("a", stock), ("c", nil)])?.text.contains("unknown which programs") == true)
+        var answers = PlanAnswers()
+        let results = [false, true].map { answers.give($0, to: open.question) }
+        #expect(results == [false, true])
+        #expect(answers.allowsSplitPrograms == true)
     }
 
     @Test func onlyItsOptionsOrItsFileAskForTheBridge() throws {

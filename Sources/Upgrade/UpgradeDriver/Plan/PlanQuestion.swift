@@ -1,6 +1,8 @@
+import Reporting
+
 /// What only the administrator can know. `plan` asks it once.
 package enum PlanQuestion: Sendable {
-    case oldPrograms, backup, reindex
+    case oldPrograms, backup, reindex, splitPrograms
 
     /// How a script answers it.
     package var remedy: String {
@@ -8,6 +10,9 @@ package enum PlanQuestion: Sendable {
         case .oldPrograms: "pass --old-programs-may-open-data yes, or no"
         case .backup: "pass --backup-exists, add a hook snapshot, or make room for the plan's directory"
         case .reindex: "pass --allow-reindex, or first give those indexes the collation C"
+        case .splitPrograms:
+            "pass --allow-split-programs, stop those programs, or see "
+                + Documentation.path("docs/upgrade/bridge.md")
         }
     }
 }
@@ -29,6 +34,7 @@ package struct PlanAnswers: Codable, Sendable, Equatable {
     package var oldProgramsMayOpenData: Bool?
     package var backupExists = false
     package var allowsReindex: Bool?
+    package var allowsSplitPrograms: Bool?
     /// The promotable resources that keep no data, so that their switchover needs no proof.
     package var resourcesWithoutData: [String] = []
 
@@ -40,6 +46,7 @@ package struct PlanAnswers: Codable, Sendable, Equatable {
         case .oldPrograms: oldProgramsMayOpenData = answer
         case .backup: backupExists = answer
         case .reindex: allowsReindex = answer
+        case .splitPrograms: allowsSplitPrograms = answer
         }
         return answer || question == .oldPrograms
     }

@@ -1,5 +1,6 @@
 import CmanTools
 import Reporting
+import UpgradeDriver
 
 /// Finds the programs that use cman besides its own daemons. Only they need the bridge.
 enum CmanClients {
@@ -10,32 +11,35 @@ enum CmanClients {
         text: "the processes that use cman's libraries"
     )
 
+    static var limitsOfSearch: Finding {
+        let summary =
+            "only the stock daemons have loaded cman's libraries; "
+            + "not checked: programs that are stopped, linked statically, or open cman's socket themselves"
+        let remedy = "if you have such a program, see \(Documentation.path("docs/upgrade/bridge.md"))"
+        return Finding(.notice, about: "method", summary, remedy: remedy)
+    }
+
+    /// Those of RHEL 4, 5 and 6. Pacemaker's are left out, because `plan` refuses it on cman.
     private static let stockPrograms: Set<Substring> = [
-        "ccsd", "cman_tool", "fenced", "clurgmgrd", "clurmtabd", "clustat", "clusvcadm", "clvmd", "qdiskd",
-        "modclusterd", "ricci",
+        "ccsd", "ccs_tool", "cman_tool", "cmannotifyd", "aisexec", "corosync", "groupd", "group_tool", "qdiskd",
+        "fenced", "fence_tool", "fence_node", "fence_xvmd", "fence_virtd", "dlm_controld", "dlm_tool", "gfs_controld",
+        "clurgmgrd", "rgmanager", "clurmtabd", "clustat", "clusvcadm", "clulog", "clufindhostname", "cpglockd",
+        "clvmd", "clogd", "cmirrord", "modclusterd", "modcluster", "ricci", "foghorn",
     ]
 
     /// `answers` are the nodes' outputs for `query`, or nil where it failed.
-    static func findings(_ answers: [(node: String, output: String?)]) -> [Finding] {
-        let remedy = """
-            if a program sends messages between the nodes through cman, plan the bridge with --new-address, \
-            and first port the program to libcpg: see \(Documentation.path("docs/upgrade/cman-programs.md"))
-            """
-        var findings = answers.compactMap { node, output -> Finding? in
-            guard let output else {
-                return .warn("not checked: which programs use cman on \(node)", remedy: remedy, about: "method")
-            }
+    static func question(_ answers: [(node: String, output: String?)]) -> OpenQuestion? {
+        let facts = answers.compactMap { node, output -> String? in
+            guard let output else { return "it is unknown which programs use cman on \(node)" }
             let others = Set(output.split(separator: "\n")).subtracting(stockPrograms).sorted().map(String.init)
-            guard !others.isEmpty else { return nil }
-            let summary = "\(Phrase.list(others)) on \(node) may use cman, which cutover splits into two clusters"
-            return .warn(summary, remedy: remedy, about: "method")
+            return others.isEmpty ? nil : "\(Phrase.shortList(others)) on \(node) may use cman"
         }
-        if findings.isEmpty {
-            let summary =
-                "only the stock daemons have loaded cman's libraries; "
-                + "not checked: programs that are stopped, linked statically, or open cman's socket themselves"
-            findings.append(Finding(.notice, about: "method", summary, remedy: remedy))
-        }
-        return findings
+        guard !facts.isEmpty else { return nil }
+        return OpenQuestion(
+            .splitPrograms,
+            "A cutover splits the nodes into two clusters, and \(facts.joined(separator: "; ")). A program that runs "
+                + "in both gets no messages or locks from its other half, and each half may elect a master. "
+                + "May those programs be split?"
+        )
     }
 }

@@ -101,8 +101,7 @@ final class CmanPlanner {
     func run() throws {
         let parts: [() throws -> Void] = [
             refusePacemaker, chooseMethod, awaitServices, arrange, inspectNodes, inspectStorage, checkDowntime,
-            measureMySQL, convert, measureServices, checkTarget, checkCluster, checkCmanClients, recordSystems,
-            askQuestions,
+            measureMySQL, convert, measureServices, checkTarget, checkCluster, recordSystems, askQuestions,
         ]
         for part in parts where !planner.hasFailed { try part() }
     }
@@ -137,16 +136,6 @@ final class CmanPlanner {
     }
 
     private var canBridge: Bool { first.generation == .kernel && conf.nodes.count > 2 }
-
-    /// Of a cutover that `plan` has chosen although the bridge is possible.
-    private func checkCmanClients() {
-        guard request.method == nil, plan.method == .cutover, canBridge else { return }
-        let answers = plan.order.map { name in
-            let answer = try? planner.site.shellAgent(on: name).shell.ask([CmanClients.query]).first
-            return (node: name, output: try? answer?.listing())
-        }
-        planner.findings += CmanClients.findings(answers)
-    }
 
     private func chooseMethod() {
         planner.plan.method = request.method ?? (canBridge && request.cman.asksForBridge ? .bridge : .cutover)

@@ -1,3 +1,4 @@
+import CmanTools
 import Reporting
 import UpgradeDriver
 
@@ -17,7 +18,21 @@ extension CmanPlanner {
     func askQuestions() throws {
         let reindexing = try checkCollations()
         guard !planner.hasFailed else { return }
-        planner.ask(try [questionAboutOldPrograms, questionAboutBackup(), reindexing].compactMap(\.self))
+        let questions = try [questionAboutOldPrograms, questionAboutBackup(), reindexing, questionAboutCmanClients()]
+        planner.ask(questions.compactMap(\.self))
+    }
+
+    private func questionAboutCmanClients() -> OpenQuestion? {
+        guard plan.method == .cutover, plan.nodes.count > 1, plan.answers.allowsSplitPrograms != true else {
+            return nil
+        }
+        let answers = plan.order.map { name in
+            let answer = try? planner.site.shellAgent(on: name).shell.ask([CmanClients.query]).first
+            return (node: name, output: try? answer?.listing())
+        }
+        let question = CmanClients.question(answers)
+        if question == nil { planner.findings.append(CmanClients.limitsOfSearch) }
+        return question
     }
 
     private var questionAboutOldPrograms: OpenQuestion? {
