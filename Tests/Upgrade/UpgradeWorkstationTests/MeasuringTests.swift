@@ -2,6 +2,7 @@ import CmanTools
 import EngineKit
 import Glibc
 import LinuxRuntime
+import Reporting
 import TestSupport
 import Testing
 import UpgradeAgent
@@ -52,6 +53,40 @@ import UpgradeDriver
         storage.mounts = [folder.path]
         let facts = ServiceFacts(of: storage, answers: try shell.ask(storage.queries))
         #expect(facts.partlySearched == (directories < 500 ? nil : [folder.path]))
+    }
+
+    /// The driver refuses such a destination without running ssh.
+    @Test(arguments: [false, true]) func aFailedMeasurementOfThePortsFailsThePlan(isWaived: Bool) throws {
+        let folder = try TemporaryFolder()
+        var request = Planner.Request()
+        request.output = "\(folder.path)/plan"
+        if isWaived { request.accepted = [.ports] }
+        let planner = try Planner(request, version: "test") { _ in }
+        planner.plan.hasPacemaker = true
+        planner.plan.nodes = [UpgradePlan.Node(name: "oak", destination: "-")]
+        planner.site.learn(planner.plan)
+        planner.measurePorts(at: [ServiceAddress(of: "web", address: "192.0.2.1")], of: [.init("web", on: ["oak"])])
+        #expect(planner.hasFailed == !isWaived)
+        #expect(planner.findings.contains { $0.summary.hasPrefix("not measured: the ports") } == !isWaived)
+    }
+
+    @Test func aRunningDatabaseIsFoundBeyondTheLimitsOfTheSearch() throws {
+        let folder = try TemporaryFolder()
+        let data = "\(folder.path)/a/b/c d/[e]"
+        _ = try ClusterTool.output(of: "mkdir", ["-p", "\(data)/mysql"], timeout: .seconds(60))
+        for name in ["mysql/user.frm", "mysql_upgrade_info"] { try SmallFile.replace("\(data)/\(name)", with: []) }
+        var storage = ServiceStorage()
+        storage.mounts = [folder.path]
+        func found() throws -> [String] {
+            var answers = try shell.ask(storage.queries)
+            answers[0] = ShellAnswer(listing: "/dev/sdb")
+            return ServiceFacts(of: storage, answers: answers).databases.map(\.directory.path)
+        }
+        #expect(try found() == [])
+        let server = try ChildProcess("/bin/sh", ["-c", #"cd "$0" && : > ready && exec cat"#, data], input: .pipe)
+        defer { server.closeInput() }
+        while access("\(data)/ready", F_OK) != 0, server.exitStatus() == nil { usleep(10_000) }
+        #expect(try found() == [data])
     }
 
     @Test func theFactsOfADatabaseAreRead() throws {

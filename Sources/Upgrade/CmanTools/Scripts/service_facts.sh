@@ -90,11 +90,23 @@ describe_database() {
     printf '%s\n' "$kind ${version:--} $line $1"
 }
 
+# Usage: list_working_directories MOUNT. Prints those of all processes, relative to MOUNT. PostgreSQL and MySQL work in
+# their data directory, so this finds a running server at any depth. It only reads links, because a share may hang.
+list_working_directories() {
+    local top directory
+    top=$(cd "$1" && pwd -P) || return 1
+    find /proc/[0-9]*/cwd -maxdepth 0 -printf '%l\n' 2> /dev/null | while IFS= read -r directory; do
+        case $directory in "$top"/*) printf '%s\n' "${directory#"$top"}" ;; esac
+    done
+}
+
 # Usage: list_databases MOUNT DIRECTORY... The directories are those that the agents' parameters name.
 list_databases() {
     local mount="$1" directory found
     need find
     found=$(search "$mount/" 1 /%P && search "$mount/." 2 /%P -path '*/./*/*') || unknown "\`find $mount\` fails"
+    found="$found
+$(list_working_directories "$mount")"
     shift
     for directory in "$@"; do describe_database "$directory"; done
     printf '%s\n' "$found" | while IFS= read -r directory; do

@@ -133,7 +133,7 @@ extension CmanPlanner {
             for mount in facts.partlySearched ?? [] {
                 let summary =
                     "\(service.name): \(mount) has too many directories to search them all, "
-                    + "so the checks may miss a database or the owner of a private directory"
+                    + "so the checks may miss a database that is not running, or the owner of a private directory"
                 let remedy = "compare their versions and uids with the new systems yourself"
                 planner.findings.append(.warn(summary, remedy: remedy, about: "storage"))
             }

@@ -102,7 +102,10 @@ extension Planner {
             switch answer.result {
             case .success(let own): listeners[answer.node] = own
             case .failure(let finding):
-                warn("not measured: the ports of \(finding.sentence)", "name them with --port")
+                let isNeeded = owners.contains { name, node in
+                    node == answer.node && unmeasured.contains { $0.service == name }
+                }
+                reportFailure("the ports of \(finding.sentence)", on: answer.node, isNeeded: isNeeded)
             }
         }
         let attribution = PortAttribution(tenants: tenants, listeners: listeners, addresses: unmeasured)
@@ -166,7 +169,7 @@ extension Planner {
         for answer in site.ask(.probePorts(targets), on: plan.clusterNodes.map(\.name), for: \.asRounds) {
             switch answer.result {
             case .success(let own): rounds += own
-            case .failure(let finding): warn("not measured: the ports as seen from \(finding.sentence)", "fix that")
+            case .failure(let finding): reportFailure("the ports as seen from \(finding.sentence)", on: answer.node)
             }
         }
         plan.addresses = plan.addresses.map { address in
@@ -222,6 +225,15 @@ extension Planner {
             )
         }
         return reached.isEmpty ? nil : reached
+    }
+
+    /// No gate could check a port that is missing from the baseline. A node that only votes, or a remote node without
+    /// an address of a service, adds nothing to that.
+    private func reportFailure(_ text: String, on node: String, isNeeded: Bool = false) {
+        guard isNeeded || plan.pacemakerNodes.contains(where: { $0.name == node }) else {
+            return warn("not measured: \(text)", "fix that")
+        }
+        fail(Self.subject, "not measured: \(text)", remedy: "fix that, or check no port with --accept ports")
     }
 
     private func warn(_ summary: String, _ remedy: String) {
