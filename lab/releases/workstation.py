@@ -49,6 +49,7 @@ class Workstation:
         self.model = Model(point)
         self.plan = home / "plan"
         self.failing_hook: str | None = None
+        self.environment = {"PATH": f"{home}/bin:/usr/bin:/bin", "STAND_IN_SOCKET": str(home / "socket")}
         self._home = home
         self._release = point.release.name
         self._calls: list[str] = []
@@ -86,11 +87,10 @@ class Workstation:
     def run(self, program: Path, arguments: list[str]) -> tuple[int, list[dict[str, Any]], list[str]]:
         """Returns the exit status, the JSON objects that were printed, and the calls of hooks."""
         self._calls = []
-        environment = {"PATH": f"{self._home}/bin:/usr/bin:/bin", "STAND_IN_SOCKET": str(self._home / "socket")}
         done = subprocess.run(
             [program, "upgrade", *arguments],
             cwd=self._home,
-            env=environment,
+            env=self.environment,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             timeout=LONGEST,

@@ -4,6 +4,8 @@ import importlib
 import json
 import os
 import shutil
+import signal
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -15,6 +17,7 @@ from unittest import mock
 
 from lab.harness import BUILD, REPOSITORY
 from lab.releases import transcripts
+from lab.releases.agent import Agent
 from lab.releases.points import Point, all_points, unpacked
 from lab.releases.transcripts import Course
 from lab.releases.workstation import build_stand_in, workstation
@@ -150,3 +153,76 @@ class ReleasedUpgrades(unittest.TestCase):
         ):
             with self.subTest(hooks=hooks):
                 self.assertTrue(list(transcripts.compare(old, replace(old, hooks=hooks))))
+
+
+class Interruptions(unittest.TestCase):
+    """The driver gets a signal while it waits for the reply to a change of a PostgreSQL cluster."""
+
+    def interrupt(self, request, react):
+        """Returns the exit status, the model's bans, and the steps that are done."""
+        stand_in = build_stand_in(Path(self.enterContext(tempfile.TemporaryDirectory())))
+        answer = Agent.answer
+        reactions = [react]
+
+        def answer_and_react(agent, line):
+            reply = answer(agent, line)
+            if request in json.dumps(json.loads(line)["request"].get("change")) and reactions:
+                reactions.pop()(driver)
+            return reply
+
+        def restore_signals():
+            for number in (signal.SIGINT, signal.SIGHUP):
+                signal.signal(number, signal.SIG_DFL)
+
+        with (
+            workstation(point("patch-postgresql/01-planned"), stand_in) as station,
+            mock.patch.object(Agent, "answer", answer_and_react),
+            subprocess.Popen(
+                [PROGRAM, "upgrade", "apply", "plan", "--settle", "0", "--no-way-back"],
+                cwd=station.plan.parent,
+                env=station.environment,
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                preexec_fn=restore_signals,
+            ) as driver,
+        ):
+            status = driver.wait()
+            self.assertEqual((reactions, station.model.harm), ([], []))
+            entries = map(json.loads, (station.plan / "journal.ndjson").read_text().splitlines())
+            bans = [key for key, value in station.model.state.settings.items() if "location" in key and value]
+            return status, bans, [entry["step"] for entry in entries if entry["state"] == "done"]
+
+    @staticmethod
+    def send(driver, number):
+        """Returns once the driver has taken note."""
+        driver.send_signal(number)
+        driver.stderr.readline()
+        driver.stderr.readline()
+
+    def test_a_first_signal_waits_for_the_end_of_the_ban(self):
+        for number in (signal.SIGINT, signal.SIGTERM):
+            status, bans, steps = self.interrupt("-INFINITY", lambda driver, number=number: self.send(driver, number))
+            self.assertEqual((status, bans, steps.count("switchover"), steps.count("stop")), (-number, [], 1, 1))
+
+    def test_a_second_signal_ends_the_driver_at_once(self):
+        def press_twice(driver):
+            self.send(driver, signal.SIGINT)
+            driver.send_signal(signal.SIGINT)
+
+        status, bans, steps = self.interrupt("-INFINITY", press_twice)
+        self.assertEqual((status, len(bans), steps.count("switchover")), (-signal.SIGINT, 1, 0))
+
+    def test_without_a_ban_a_first_signal_ends_it_at_once(self):
+        status, _, steps = self.interrupt('"standby"', lambda driver: self.send(driver, signal.SIGINT))
+        self.assertEqual((status, steps.count("standby")), (-signal.SIGINT, 0))
+
+    def test_after_the_loss_of_the_terminal_the_node_returns_and_no_other_leaves(self):
+        def hang_up(driver):
+            driver.stdout.close()
+            driver.stderr.close()
+            for _ in range(2):
+                driver.send_signal(signal.SIGHUP)
+
+        status, bans, steps = self.interrupt('"standby"', hang_up)
+        self.assertEqual((status, bans, steps.count("begin"), steps.count("end")), (0, [], 1, 1))

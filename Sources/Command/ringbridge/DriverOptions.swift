@@ -237,7 +237,11 @@ struct DriverOptions: ParsableArguments {
                 let progress = try? PlanDirectory(path).progress()
                 let notice = progress?.interruptionNotice(hooks: hooks) ?? "Run `ringbridge upgrade status`."
                 return options.completingCommands(in: notice)
+            } hangUp: { [path = directory.path] in
+                // Nobody is left to repeat the command, so the current node has to return first.
+                try? PlanDirectory(path).requestPause()
             }
+            site.exposureListener = display.note
             let driver = Driver(plan, progress: try directory.progress(), site: site, options: options)
             var outcome = try body(driver)
             if outcome.outcome != .unusable {

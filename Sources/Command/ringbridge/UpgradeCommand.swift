@@ -13,8 +13,8 @@ struct UpgradeCommand: ParsableCommand {
         commandName: "upgrade",
         abstract: "Upgrade or patch a cluster, or move it from cman to Pacemaker, one node at a time over ssh.",
         discussion: """
-            Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated, but \
-            services that are in a handover from rgmanager to Pacemaker stay down until you repeat it.
+            Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated. While \
+            the driver has a service down or a primary banned, the first interruption waits until that is over.
 
             On a Pacemaker cluster, it installs patches, upgrades the operating system or the transport, or changes \
             the ring's key or addresses. See \(Documentation.path("docs/upgrade/rolling-upgrade.md")).
@@ -44,7 +44,7 @@ struct UpgradeCommand: ParsableCommand {
                 For each node, it moves the resources away, stops the cluster stack, runs the hooks, and brings the \
                 node back. It holds before the point of no return and, except in a patch run, after the first node, so \
                 that you can test it. In a move from cman, it also hands the services over from rgmanager to \
-                Pacemaker. If you interrupt a handover, its services stay down until you repeat the command.
+                Pacemaker. If it loses its terminal, it goes on until the current node is back.
 
                 Examples:
                   ringbridge upgrade apply trixie/ --dry-run

@@ -55,6 +55,8 @@ package final class ModelCluster: UpgradeSite {
     /// Sees every exchange with a node, and may replace or drop the reply.
     package var interceptor: (_ node: String, AgentRequest, AgentReply) -> AgentReply? = { $2 }
     package private(set) var silenceListener: SilenceListener?
+    package private(set) var exposure: Exposure?
+    package var archives: (any NodeArchives)?
     package private(set) var currentStep: StepStatus?
     /// The times of the service's operations.
     package var operations = ResourceCatalog.Primitive(timeout: 20, monitorInterval: 10)
@@ -180,6 +182,10 @@ package final class ModelCluster: UpgradeSite {
     }
 
     package func report(_ event: DriverEvent) { listener(event) }
+
+    package func note(_ exposure: Exposure?) { self.exposure = exposure }
+
+    package func nodeArchives() -> (any NodeArchives)? { archives }
 
     package func watchSilence(_ listener: SilenceListener?) { silenceListener = listener }
 

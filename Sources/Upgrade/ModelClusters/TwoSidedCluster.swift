@@ -48,6 +48,7 @@ final class TwoSidedCluster: UpgradeSite {
     var slowest: NodeActivity?
     var silenceListener: SilenceListener?
     var events: [DriverEvent] = []
+    private(set) var exposure: Exposure?
     /// How many more journal entries and changes the driver lives for.
     var life = Int.max
     var failsToStart: Set<String> = []
@@ -210,6 +211,7 @@ final class TwoSidedCluster: UpgradeSite {
     func systemRecords() -> (any SystemRecords)? { savedSystems }
     func nodeArchives() -> (any NodeArchives)? { archives }
 
+    func note(_ exposure: Exposure?) { self.exposure = exposure }
     func watchSilence(_ listener: SilenceListener?) { silenceListener = listener }
     func slowestQuery(since time: Double) -> NodeActivity? { slowest }
     func clock(_ time: Double) -> String { "\(time)" }

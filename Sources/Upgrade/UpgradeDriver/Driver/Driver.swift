@@ -96,6 +96,8 @@ package final class Driver {
     private(set) lazy var method: any UpgradeMethod =
         plan.cman.map { CmanMethod(self, $0) } ?? PacemakerMethod(self)
     private var latest: (survey: ClusterSurvey, arrival: Double)?
+    /// Our bans that may be in the CIB.
+    private var bans: Set<CIBSetting>
 
     package init(_ plan: UpgradePlan, progress: UpgradeProgress, site: any UpgradeSite, options: Options = Options()) {
         var plan = plan
@@ -103,6 +105,7 @@ package final class Driver {
         plan.accepted = Waivers(options.accepted.all + plan.accepted.all.filter { !$0.speaksOfPast })
         self.plan = plan
         self.progress = progress
+        bans = progress.possibleBans
         self.progress.expireDownloads(at: site.now)
         self.site = site
         startedAt = site.now
@@ -121,6 +124,7 @@ package final class Driver {
     /// directory cannot be written.
     func drive(_ body: () throws -> DriverOutcome) throws -> DriverOutcome {
         isDriving = true
+        noteExposure()
         endOfKnownInterruptions = interruptions.compactMap(\.end).max() ?? 0
         site.watchSilence(announceSilence)
         defer { site.watchSilence(nil) }
@@ -253,7 +257,10 @@ package final class Driver {
                 text: text
             )
         )
+        noteExposure()
     }
+
+    private func noteExposure() { site.note(progress.exposure(with: bans)) }
 
     private func storeObservations() throws {
         try site.store(availability)
@@ -271,8 +278,13 @@ package final class Driver {
     /// Throws unless every node has confirmed the change.
     func send(_ change: NodeChange, to names: [String]) throws {
         latest = nil
+        if case .set(let edit) = change, edit.setting.bannedNode != nil, edit.value == "-INFINITY" {
+            bans.insert(edit.setting)
+            noteExposure()
+        }
         let findings = site.make(change, on: names)
         guard findings.isEmpty else { throw stepFailure(findings) }
+        if case .set(let edit) = change, edit.value == nil, bans.remove(edit.setting) != nil { noteExposure() }
     }
 
     /// An answer that a step cannot do without.

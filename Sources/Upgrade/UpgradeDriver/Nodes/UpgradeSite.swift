@@ -47,9 +47,11 @@ package protocol UpgradeSite {
     func save(cib: String, as name: String) throws -> String
     /// Nil unless the plan keeps any.
     func systemRecords() throws -> (any SystemRecords)?
-    /// Nil unless the plan is a move from cman.
+    /// Nil if the site keeps none.
     func nodeArchives() throws -> (any NodeArchives)?
     func report(_ event: DriverEvent)
+    /// Called before an exposure begins, and with nil once it has ended.
+    func note(_ exposure: Exposure?)
 }
 
 /// A command that a node has been running. Times are seconds since 1970.
@@ -110,6 +112,8 @@ extension UpgradeSite {
     package func newToken() -> String { (0..<32).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined() }
 
     package func watchSilence(_ listener: SilenceListener?) {}
+
+    package func note(_ exposure: Exposure?) {}
 
     package func watchPorts(_ endpoints: [Endpoint], from nodes: [String]) -> [PortRound] { [] }
 

@@ -24,6 +24,9 @@ package final class DriverDisplay: Sendable {
         var isLineOpen = false
         /// When the latest line was printed.
         var printedAt = 0.0
+        var exposure: Exposure?
+        /// Ends the process, after a signal that waits for the end of the exposure.
+        var ending: (@Sendable () -> Void)?
 
         var shown: Wait? { commands.values.min { $0.since < $1.since } ?? wait }
     }
@@ -44,12 +47,12 @@ package final class DriverDisplay: Sendable {
         self.width = width
     }
 
-    /// Keeps the waiting line's clock running. At SIGINT or SIGTERM it prints `notice`, and the signal ends the
-    /// process. Call it before any other thread starts.
-    package func start(notice: @escaping @Sendable () -> String) throws {
+    /// Keeps the waiting line's clock running. At SIGINT or SIGTERM it prints `notice` as soon as there is no exposure,
+    /// and the signal ends the process. SIGHUP only calls `hangUp`. Call it before any other thread starts.
+    package func start(notice: @escaping @Sendable () -> String, hangUp: @escaping @Sendable () -> Void) throws {
         var signals = sigset_t()
-        for number in [SIGINT, SIGTERM] {
-            // A shell starts a background job with SIGINT ignored.
+        for number in [SIGINT, SIGTERM, SIGHUP] {
+            // A shell starts a background job with SIGINT ignored, and nohup ignores SIGHUP.
             let inherited = signal(number, SIG_DFL)
             if inherited == nil { sigaddset(&signals, number) } else { signal(number, inherited) }
         }
@@ -58,19 +61,41 @@ package final class DriverDisplay: Sendable {
             var signals = signals
             var second = timespec(tv_sec: 1, tv_nsec: 0)
             while true {
-                let number = sigtimedwait(&signals, nil, &second)
-                guard number > 0 else {
-                    tick()
-                    continue
-                }
-                // A second signal ends the process at once, even if its output is blocked.
-                pthread_sigmask(SIG_UNBLOCK, &signals, nil)
-                // The driver reports each step before it acts, so the lock keeps the notice true.
-                state.withLock { _ in
-                    _ = SmallFile.write("\nInterrupted. \(notice().visible)\n".utf8, to: STDERR_FILENO)
-                    raise(number)
+                switch sigtimedwait(&signals, nil, &second) {
+                case ...0: tick()
+                case SIGHUP: hangUp()
+                case let number:
+                    // A second signal ends the process at once, even if its output is blocked.
+                    var fatal = signals
+                    sigdelset(&fatal, SIGHUP)
+                    pthread_sigmask(SIG_UNBLOCK, &fatal, nil)
+                    for each in [SIGINT, SIGTERM] { sigdelset(&signals, each) }
+                    interrupt(by: number, notice: notice)
                 }
             }
+        }
+    }
+
+    private func interrupt(by number: Int32, notice: @escaping @Sendable () -> String) {
+        let ending: @Sendable () -> Void = {
+            _ = SmallFile.write("\nInterrupted. \(notice().visible)\n".utf8, to: STDERR_FILENO)
+            kill(getpid(), number)
+        }
+        // The driver reports each step and each exposure before it acts, so the lock keeps the notice true.
+        state.withLock { state in
+            guard let exposure = state.exposure else { return ending() }
+            state.ending = ending
+            let text =
+                "\n\(exposure.text), so the driver stops only once that is over. "
+                + "If you interrupt it again, it stops at once, and that lasts until you repeat the command.\n"
+            _ = SmallFile.write(text.utf8, to: STDERR_FILENO)
+        }
+    }
+
+    package func note(_ exposure: Exposure?) {
+        state.withLock { state in
+            state.exposure = exposure
+            if exposure == nil { state.ending?() }
         }
     }
 

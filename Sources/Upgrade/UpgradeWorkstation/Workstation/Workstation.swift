@@ -28,6 +28,7 @@ package final class Workstation: UpgradeSite {
     package private(set) var hookTestsApplication = false
     private var hookRunner: Hooks
     private let listener: (DriverEvent) -> Void
+    package var exposureListener: (Exposure?) -> Void = { _ in }
     private var silenceListener: SilenceListener?
     private var nodes: [String: UpgradePlan.Node] = [:]
     private var sessions: [String: SSHSession] = [:]
@@ -336,6 +337,8 @@ package final class Workstation: UpgradeSite {
     }
 
     package func report(_ event: DriverEvent) { listener(event) }
+
+    package func note(_ exposure: Exposure?) { exposureListener(exposure) }
 }
 
 extension AgentRequest {

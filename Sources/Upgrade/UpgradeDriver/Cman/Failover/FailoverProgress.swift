@@ -21,6 +21,8 @@ struct FailoverMove: Codable, Sendable {
 struct FailoverProgress: Sendable {
     /// The latest move of a service that may still have our constraints.
     private(set) var openMove: FailoverMove?
+    /// Whether it has begun, and the service has yet to pass.
+    private(set) var isMoving = false
     /// Where that service has last passed, and so has its latest local files.
     private(set) var holder: String?
     /// By disk, before the latest stop.
@@ -35,6 +37,7 @@ struct FailoverProgress: Sendable {
     mutating func add(_ entry: JournalEntry) {
         if entry.stage == nil { marks = entry.disks ?? marks }
         guard let move = entry.move else { return }
+        isMoving = entry.step != .clearMoves && entry.state != .done
         if entry.step == .clearMoves {
             if entry.state == .done { (openMove, holder) = (nil, nil) }
         } else {
