@@ -1,6 +1,6 @@
 // Stands in for ssh and for the hooks. It sends its arguments and the hooks' variables to workstation.py, then joins its
 // standard input and output to that connection. The last byte of the answer, after a zero byte, is the exit status.
-// It is written in C because the tests start it a thousand times.
+// So that an archive can have zero bytes, 0xff stands for one. It is written in C because the tests start it a thousand times.
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +30,9 @@ int main(int count, char **arguments) {
             ssize_t size = read(connection, buffer, sizeof buffer);
             if (size <= 0) break;
             char *end = memchr(buffer, 0, size);
+            for (char *byte = buffer; byte < (end ? end : buffer + size); byte++) {
+                if (*byte == '\xff') *byte = 0;
+            }
             if (write(STDOUT_FILENO, buffer, end ? end - buffer : size) < 0) break;
             if (end && end + 1 < buffer + size) return end[1];
             if (end) return read(connection, buffer, 1) == 1 ? buffer[0] : 255;

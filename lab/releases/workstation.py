@@ -149,6 +149,10 @@ class Workstation:
             for reply in shell_replies(reader):
                 connection.sendall(reply.encode())
             return 0
+        if "read -r size" in words[-1]:
+            reader.read()
+            connection.sendall(_empty_archive().replace(b"\0", b"\xff"))
+            return 0
         agent = Agent(self.model, name, f"{socket.gethostname()}:{self.plan}", self._cib)
         for line in reader:
             with self._lock:
@@ -163,6 +167,16 @@ class Workstation:
             with self._lock:
                 self.model.boot(name, is_upgraded=not self._is_restoring)
         return {"job_state": b"exited\n", "follow_job": b"following\nstatus=0\n"}.get(function, b"")
+
+
+def _empty_archive() -> bytes:
+    """What old_archive.py sends for a node without files."""
+    data = bytes(1024)
+    summary = {"mark": "", "isSupplement": False, "bytes": len(data), "entries": 0, "unreadable": {}, "unsettled": {}}
+    frames = (data, json.dumps(summary).encode())
+    return b"\nringbridge-stream\n" + b"".join(
+        (kind << 24 | len(frame)).to_bytes(4) + frame for kind, frame in enumerate(frames)
+    )
 
 
 def _word(reader: io.BufferedReader) -> str:

@@ -272,6 +272,23 @@ class NodeArchives(WithPython3):
         self.assertEqual(files, expected)
         self.assertEqual((self.work / "spare").read_bytes(), image)
 
+    def test_before_a_restoration_only_the_changes_of_the_system_volumes_are_archived(self):
+        self.disk("var", {"lib/keep": b""})
+        self.disk("home", {"ann/letter": b"not in the snapshot"})
+        self.disk("spare", {"books": b"unmounted"})
+        self.put("etc/fstab", b"/dev/spare /old ext4 noauto\n/dev/gone /gone ext4 noauto\n")
+        self.put("var/covered")
+        self.put("opt/restored", b"with its former time")
+        os.utime(self.root / "opt/restored", (1, 1))
+        boot = "disk var; disk home; disk spare; chroot . mount -n /dev/var /var; chroot . mount -n /dev/home /data; "
+        boot += "echo -n entry > var/lib/ledger; echo later >> data/ann/letter"
+        archive = self.archive("age=60", boot=boot)
+        self.assertEqual((archive.gaps, archive.summary["isSupplement"]), ({}, False))
+        self.assertEqual(set(archive.files()), {b"etc/fstab", b"opt/restored", b"var/lib/keep", b"var/lib/ledger"})
+        self.assertEqual(archive.content(b"var/lib/ledger"), b"entry")
+        # No tool can date a change back, so the snapshot is dated forward instead.
+        self.assertEqual(self.archive("age=-3600", boot=boot).files(), {})
+
     def test_shared_storage_is_not_read_under_any_of_its_names(self):
         self.disk("shop-data", {"table": b"shared"})
         self.put("srv/shared/stray", b"local")

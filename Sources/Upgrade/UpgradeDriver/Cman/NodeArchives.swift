@@ -2,7 +2,7 @@ import CmanTools
 import Reporting
 import UpgradeModel
 
-/// The archives of the systems that a move from cman erases (docs/upgrade/node-archives.md).
+/// The archives of the systems that a move from cman or a rollback erases (docs/upgrade/node-archives.md).
 package protocol NodeArchives {
     /// It has a directory for each node.
     var path: String { get }
@@ -22,6 +22,8 @@ package struct NodeArchive: Codable, Sendable {
         package var system: System
         /// The visit that erases it.
         package var visit: Int
+        /// Limits it to the system's own volumes, and to what has changed there since then, in seconds since 1970.
+        package var changedSince: Int?
 
         package init(node: String, system: System, visit: Int) {
             self.node = node
@@ -70,7 +72,7 @@ extension Check {
         remedy: "Let the node read all of its files, or make room in the plan's directory",
         risk: "Files that exist nowhere else are erased with the node's system.",
         phase: .probe
-    ) { try Archiving($0).findings() }
+    ) { try Archiving($0).findings(of: $0) }
 }
 
 extension CmanState {
@@ -95,48 +97,80 @@ private struct Archiving {
 
     let site: any UpgradeSite
     let accepted: Waivers
-    let state: CmanState
-    let subject: NodeArchive.Subject
+    let progress: UpgradeProgress
+    private(set) var subject: NodeArchive.Subject
 
     init(_ evaluation: GateEvaluation) throws {
         let (node, purpose) = try evaluation.visit
         site = evaluation.site
         accepted = evaluation.options.accepted
-        state = try evaluation.sides.state
-        subject = .init(
-            node: node.name,
-            system: purpose == .upgrade ? .old : .new,
-            visit: state.progress.visit?.number ?? 0
-        )
+        progress = evaluation.snapshot.progress
+        subject = .init(node: node.name, system: purpose == .upgrade ? .old : .new, visit: progress.visit?.number ?? 0)
+        guard evaluation.snapshot.plan.cman == nil else { return }
+        // Without the hook `snapshot`, it is unknown how far back the restoration goes.
+        let start = site.hooks.contains(.snapshot) ? upgrade?.entries.map(\.time).min() : nil
+        subject.changedSince = start.flatMap { Int(exactly: $0.rounded(.down)) }.map { max(0, $0) } ?? 0
     }
 
     private var node: String { subject.node }
     private var isOld: Bool { subject.system == .old }
-    private var mayBeErased: Bool { state.progress.visit?.hasStarted(isOld ? .upgradeSystem : .restoreSystem) == true }
-    /// Whether no service can have run on the new system. A failed installation must not hold up its rollback.
-    private var isUnused: Bool { !isOld && !state.journal.stagedNodes.contains(node) }
+    private var mayBeErased: Bool { progress.visit?.hasStarted(isOld ? .upgradeSystem : .restoreSystem) == true }
 
-    func findings() -> [DriverFinding] {
+    /// The visit that a rollback undoes.
+    private var upgrade: Visit? {
+        let own = (progress.completed + progress.abandoned).filter { $0.node == node && $0.purpose == .upgrade }
+        return own.filter { $0.hasStarted(.upgradeSystem) }.max { $0.number < $1.number }
+    }
+
+    func findings(of evaluation: GateEvaluation) -> [DriverFinding] {
         do {
             guard let archives = try site.nodeArchives() else { return [] }
             let earlier = try archives.all(of: node).filter { $0.subject == subject }
-            guard !state.journal.fencedNodes.contains(node) else {
-                report(earlier.isEmpty ? "is fenced. \(state.loss(withFenced: node))" : "is fenced, and was archived")
-                return []
-            }
-            guard !accepted.covers(Waiver(.archived, of: node)) else { return [failure("it is not archived")] }
-            switch site.ask(.observeCman, on: [node], for: \.asCman)[0].result {
-            case .success(let system) where system.hasCmanTool == isOld || !mayBeErased && !isUnused:
-                return try take(into: archives, after: earlier.last { !$0.summary.isSupplement })
-            case .failure(let silence) where !isUnused && (earlier.isEmpty || !mayBeErased):
-                return [finding(for: silence)]
-            default:
-                if earlier.isEmpty { report("no \(subject.system.rawValue) system answers, so none is archived") }
-                return []
-            }
+            return try evaluation.snapshot.plan.cman == nil
+                ? findingsOfRestoration(on: evaluation.snapshot, archives, after: earlier)
+                : findingsOfMove(in: evaluation.sides.state, archives, after: earlier)
         } catch {
             let cause = (error as? DriverFinding)?.text ?? "\(error)"
             return [failure("its files cannot be archived (\(cause)): fix that").final]
+        }
+    }
+
+    private func findingsOfRestoration(
+        on snapshot: ClusterSnapshot,
+        _ archives: any NodeArchives,
+        after earlier: [NodeArchive]
+    ) throws -> [DriverFinding] {
+        guard !accepted.covers(Waiver(.archived, of: node)) else { return [failure("it is not archived")] }
+        guard !snapshot.survey.hasAnswer(from: node) else {
+            return try take(into: archives, after: earlier.last { !$0.summary.isSupplement })
+        }
+        guard earlier.isEmpty || !mayBeErased else { return [] }
+        // A failed installation must not hold up its rollback.
+        guard upgrade?.hasStarted(.online) == false else {
+            return [failure("its files cannot be archived, because it does not answer: bring it back").final]
+        }
+        report("does not answer, and has run no service since its upgrade, so it is not archived")
+        return []
+    }
+
+    private func findingsOfMove(in state: CmanState, _ archives: any NodeArchives, after earlier: [NodeArchive]) throws
+        -> [DriverFinding]
+    {
+        // No service can have run on such a system, and a failed installation must not hold up its rollback.
+        let isUnused = !isOld && !state.journal.stagedNodes.contains(node)
+        guard !state.journal.fencedNodes.contains(node) else {
+            report(earlier.isEmpty ? "is fenced. \(state.loss(withFenced: node))" : "is fenced, and was archived")
+            return []
+        }
+        guard !accepted.covers(Waiver(.archived, of: node)) else { return [failure("it is not archived")] }
+        switch site.ask(.observeCman, on: [node], for: \.asCman)[0].result {
+        case .success(let system) where system.hasCmanTool == isOld || !mayBeErased && !isUnused:
+            return try take(into: archives, after: earlier.last { !$0.summary.isSupplement })
+        case .failure(let silence) where !isUnused && (earlier.isEmpty || !mayBeErased):
+            return [finding(for: silence, in: state)]
+        default:
+            if earlier.isEmpty { report("no \(subject.system.rawValue) system answers, so none is archived") }
+            return []
         }
     }
 
@@ -161,7 +195,7 @@ private struct Archiving {
         }
     }
 
-    private func finding(for silence: DriverFinding) -> DriverFinding {
+    private func finding(for silence: DriverFinding, in state: CmanState) -> DriverFinding {
         var text = "its files cannot be archived (\(silence.text))"
         guard isOld, !mayBeErased else { return failure("\(text): bring it back").final }
         let confirmation = Shell.line(["ringbridge", "upgrade", "apply", "--confirm-fenced", node])

@@ -167,7 +167,11 @@ struct VisitProcedure {
         guard progress.changedSystems.contains(node.name) else { return [] }
         var step = systemStep(.restoreSystem, .restoreSystem)
         step.completedBy.append(.started(.stage))
-        if !hooks.contains(.restoreSystem) { step.condition = .systemDiffers }
+        if hooks.contains(.restoreSystem) {
+            step.gates[0].checks.append(.archived)
+        } else {
+            step.condition = .systemDiffers
+        }
         return [step]
     }
 

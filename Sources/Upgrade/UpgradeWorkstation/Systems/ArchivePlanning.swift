@@ -8,11 +8,10 @@ extension CmanPlanner {
     func questionAboutBackup() throws -> OpenQuestion? {
         planner.site.learn(plan)
         guard !planner.site.hooks.contains(.snapshot), !plan.answers.backupExists,
-            !request.accepted.contains(.archived),
-            let archiver = try planner.site.archiver()
+            !request.accepted.contains(.archived)
         else { return nil }
         planner.progress("estimating the nodes' archives")
-        let forecast = try ArchiveForecast(of: plan.order, by: archiver)
+        let forecast = try ArchiveForecast(of: plan.order, by: planner.site.archiver())
         guard let problem = forecast.problem else {
             planner.note("systems", "before a node is reinstalled, \(Self.purpose); \(forecast.summary)")
             return nil

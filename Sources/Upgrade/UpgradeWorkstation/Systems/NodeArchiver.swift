@@ -98,7 +98,9 @@ struct NodeArchiver: NodeArchives {
         }
         let draft = "\(directory)/\(Self.draftName)"
         defer { for suffix in ["tar", "txt"] { unlink("\(draft).\(suffix)") } }
-        let arguments = shared.arguments(for: subject.system) + (base.map { ["base=\($0.summary.mark)"] } ?? [])
+        var arguments = shared.arguments(for: subject.system) + (base.map { ["base=\($0.summary.mark)"] } ?? [])
+        // The node's clock may differ from this host's.
+        if let since = subject.changedSince { arguments.append("age=\(max(0, time(nil) - since))") }
         let summary = try receive(from: subject.node, arguments, into: "\(draft).tar", progress: progress)
         guard base != nil || !summary.isSupplement, try list("\(draft).tar", into: "\(draft).txt") >= summary.entries
         else { throw DriverFinding(.stepFailed, "the archive lacks files that the node has selected") }

@@ -234,13 +234,16 @@ package final class Workstation: UpgradeSite {
 
     package func nodeArchives() throws -> (any NodeArchives)? { try archiver() }
 
-    func archiver() throws -> NodeArchiver? {
-        guard let cman else { return nil }
-        let text = try directory.content(of: cman.clusterConf)
-        let shared = try ExcludedStorage(
-            of: cman,
-            document: ClusterConfDocument(bytes: text, file: cman.clusterConf.name)
-        )
+    func archiver() throws -> NodeArchiver {
+        // Under Pacemaker, only the system's own volumes are read.
+        var shared = ExcludedStorage()
+        if let cman {
+            let text = try directory.content(of: cman.clusterConf)
+            shared = try ExcludedStorage(
+                of: cman,
+                document: ClusterConfDocument(bytes: text, file: cman.clusterConf.name)
+            )
+        }
         return NodeArchiver(plan: hookRunner.plan.id, in: directory.path, shared: shared, access: access(to:))
     }
 

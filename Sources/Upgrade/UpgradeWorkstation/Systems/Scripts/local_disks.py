@@ -28,6 +28,8 @@ DISK = re.compile("/dev/|(PART)?(UUID|LABEL)=")
 REMOVABLE = re.compile(r"/(media|mnt)/(cdrom|cdrecorder|dvd|floppy)\w*$|/cdrom$")
 # The installer has put stand-ins below these mount points.
 KERNELS_OWN = ["/dev", "/proc", "/sys", "/run", "/selinux"]
+# The shipped hook `snapshot` saves the volumes of these.
+SYSTEM = ["/etc", "/usr", "/var", "/var/lib"]
 ESCAPES = dict(zip("abfnrtv", "\a\b\f\n\r\t\v"))  # noqa: B905
 
 
@@ -168,6 +170,19 @@ class LocalDisks:
                 numbers.append(number)
             elif each.type == "btrfs" and each.point not in self.mounts:
                 self.gaps[each.point] = "is a subvolume that is not mounted: mount it"
+
+    def keep_only_system(self):
+        # type: () -> None
+        """Forgets the disks that the restoration of a snapshot leaves alone."""
+        kept = {"/": 1}
+        for directory in SYSTEM:
+            path = os.path.realpath(directory)
+            holders = [point for point in self.mounts if point != "/" and is_within(path, [point])]
+            if holders:
+                kept[max(holders)] = 1
+        self.points = [point for point in self.points if point in kept]
+        self.gaps = dict([(path, reason) for path, reason in self.gaps.items() if path in kept])
+        self.unmounted = []
 
     def mount(self, kind, point, arguments):
         # type: (str, str, list[str]) -> tuple[str, str]

@@ -28,6 +28,8 @@ LARGEST_COMPARED = 1 << 30
 MOST_GAPS = 50
 # File systems round their times down, and vfat to two seconds.
 TIME_GRAIN = 2
+# The node's clock may have been set back since its snapshot.
+CLOCK_MARGIN = 600
 TAR = "tar -C / --no-recursion --numeric-owner --sparse --null -b 128".split()
 ATTRIBUTES = ["--acls", "--selinux", "--xattrs"]
 COMPLAINT = re.compile(r"tar: \.(/(?:[^:\\]|\\.)*)?: (.*)")
@@ -272,18 +274,23 @@ class Packer:
             os.kill(self.pid, signal.SIGKILL)
 
 
-def archive(disks, base):
-    # type: (LocalDisks, str) -> dict[str, object]
-    """`base` is the mark of an earlier archive. On the same boot and disks, only what has changed since is packed."""
+def archive(disks, base, age):
+    # type: (LocalDisks, str, str) -> dict[str, object]
+    """`base` is the mark of an earlier archive. On the same boot and disks, only what has changed since is packed.
+    With an `age`, only the system's volumes are read, and only what has changed within so many seconds is packed."""
     start = int(time.time()) - TIME_GRAIN
-    tops = disks.points + disks.mount_unmounted() + disks.uncover()
+    oldest = -(2**63)
+    if age:
+        disks.keep_only_system()
+        oldest = start - int(age) - CLOCK_MARGIN
+    tops = disks.points + disks.mount_unmounted() + (not age and disks.uncover() or [])
     sources = [disks.mounts[point].source for point in disks.points[1:]] + [each.source for each in disks.unmounted]
     boot = read("/proc/sys/kernel/random/boot_id").strip()
     state = "%s-%d" % (boot, zlib.crc32(encode("\0".join(tops + sources))) % 2**32)
     since = boot and base.startswith(state + "@") and int(base.split("@")[1]) or 0
     if since > start:
         since = 0
-    selection = Selection(disks, tops, since or -(2**63))
+    selection = Selection(disks, tops, since or oldest)
     packer = Packer(selection)
     try:
         packer.pack()
@@ -337,7 +344,7 @@ def main(arguments):
     disks = LocalDisks(request)
     disks.release()
     try:
-        summary = archive(disks, request.get("base", [""])[0])
+        summary = archive(disks, request.get("base", [""])[0], request.get("age", [""])[0])
     finally:
         disks.release()
     send(SUMMARY, encode(as_json(summary)))
