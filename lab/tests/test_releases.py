@@ -201,16 +201,17 @@ class Interruptions(unittest.TestCase):
         driver.stderr.readline()
 
     def test_a_first_signal_waits_for_the_end_of_the_ban(self):
-        for number in (signal.SIGINT, signal.SIGTERM):
-            status, bans, steps = self.interrupt("-INFINITY", lambda driver, number=number: self.send(driver, number))
-            self.assertEqual((status, bans, steps.count("switchover"), steps.count("stop")), (-number, [], 1, 1))
+        for number, ban, switchovers in ((signal.SIGINT, '"location"', 1), (signal.SIGTERM, '"staleCopy"', 0)):
+            status, bans, steps = self.interrupt(ban, lambda driver, number=number: self.send(driver, number))
+            self.assertEqual((status, bans), (-number, []))
+            self.assertEqual((steps.count("switchover"), steps.count("stop")), (switchovers, 1))
 
     def test_a_second_signal_ends_the_driver_at_once(self):
         def press_twice(driver):
             self.send(driver, signal.SIGINT)
             driver.send_signal(signal.SIGINT)
 
-        status, bans, steps = self.interrupt("-INFINITY", press_twice)
+        status, bans, steps = self.interrupt('"location"', press_twice)
         self.assertEqual((status, len(bans), steps.count("switchover")), (-signal.SIGINT, 1, 0))
 
     def test_without_a_ban_a_first_signal_ends_it_at_once(self):

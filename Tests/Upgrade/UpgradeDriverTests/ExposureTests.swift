@@ -12,7 +12,7 @@ import Testing
     private func watch(_ admin: Administrator) -> () -> Set<Exposure> {
         var seen: Set<Exposure> = []
         admin.cluster.interceptor = { [unowned cluster = admin.cluster] _, request, reply in
-            let isBanned = cluster.settings.contains { $0.key.bannedNode != nil && $0.value == "-INFINITY" }
+            let isBanned = cluster.settings.contains { $0.key.placement != nil && $0.value == "-INFINITY" }
             let isWeak = isBanned || cluster.settings[.maintenanceMode] == "true"
             #expect(!isWeak || cluster.exposure != nil, "\(cluster.settings)")
             if case .change(.stop) = request { #expect(cluster.exposure == nil) }

@@ -273,6 +273,7 @@ package final class Driver {
     func remember(_ entry: JournalEntry) throws {
         try site.record(entry)
         progress.add(entry)
+        noteExposure()
     }
 
     /// Throws unless every node has confirmed the change.

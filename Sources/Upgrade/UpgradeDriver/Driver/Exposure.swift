@@ -27,6 +27,8 @@ extension UpgradeProgress {
         if cman.failover.isMoving || !cman.relocations.isEmpty { return .move }
         if isRetreating { return .retreat }
         if !isStageSettled || lastingMaintenance != nil { return .reload }
+        // The ban of a returning copy lasts until a driver has seen that copy in sync.
+        if !returningCopies.isEmpty, absentNode == nil || visit?.hasStarted(.online) == true { return .ban }
         return bans.isEmpty || visit?.hasStarted(.stop) == true ? nil : .ban
     }
 }
