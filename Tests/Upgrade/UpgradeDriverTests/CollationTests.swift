@@ -15,6 +15,11 @@ private final class SortedDatabase {
     var hasIndexes = true
     var limit = 20
     var sessions = 0
+    var isSealed = false
+    var loopholes: [IndexedDatabase.Loophole] = []
+    var version = [15]
+    /// Whether a client is a superuser.
+    var hasSuperuser = true
     var isAnswering = true
     var holds: [String] = []
     private(set) var built = "old"
@@ -33,9 +38,11 @@ private final class SortedDatabase {
                 collations: [Self.collation],
                 files: [file],
                 limit: limit,
+                isSealed: isSealed,
+                loopholes: loopholes,
                 sessions: sessions,
                 login: login,
-                version: [15]
+                version: version
             )
         ]
         return report
@@ -48,7 +55,7 @@ private final class SortedDatabase {
     }
 
     func serve(onNewSystem isNew: Bool?) {
-        guard let isNew, hasIndexes, limit != 0 || sessions > 0 else { return }
+        guard let isNew, hasIndexes, !isSealed && (limit != 0 || hasSuperuser) || sessions > 0 else { return }
         if built != (isNew ? newOrder : "old") { isCorrupt = true }
     }
 
@@ -58,9 +65,10 @@ private final class SortedDatabase {
         for _ in 0..<10 where outcome.outcome == .held {
             if let text = outcome.commands?.first?.command, outcome.seen.first?.check == .collation {
                 holds.append(text.contains("REINDEX") ? "rebuild" : "close")
-                (limit, sessions) = (0, 0)
+                (limit, sessions, isSealed) = (0, 0, text.contains("SET local_preload_libraries = "))
                 if text.contains("REINDEX"), text.contains("LIMIT 20"), let isNew = isOnNewSystem() {
                     (built, file, limit) = (isNew ? newOrder : "old", file + 1, 20)
+                    if text.contains("RESET local_preload_libraries") { isSealed = false }
                 }
             }
             outcome = try command()
@@ -126,10 +134,14 @@ private final class SortedDatabase {
         #expect(try admin.apply().seen.map(\.check) == [.collation])
     }
 
-    @Test(arguments: ["unknown", CollationReport.missing, "sessions"]) func onlyAProofOpensTheGate(fault: String) throws
-    {
+    @Test(arguments: ["unknown", CollationReport.missing, "sessions", "unsealed"])
+    func onlyAProofOpensTheGate(fault: String) throws {
         database.isAnswering = fault != "unknown"
-        if fault == "sessions" { (database.limit, database.sessions) = (0, 1) } else { database.newOrder = fault }
+        switch fault {
+        case "sessions": (database.limit, database.isSealed, database.sessions) = (0, true, 1)
+        case "unsealed": database.limit = 0
+        default: database.newOrder = fault
+        }
         let (admin, _) = prepared(.patching(replicating: .pgsqlms))
         let outcome = try admin.apply()
         #expect(outcome.seen.map(\.check) == [.collation], "\(outcome.text)")
@@ -140,10 +152,52 @@ private final class SortedDatabase {
 
     @Test func anOpeningWithoutARebuildIsNoticed() throws {
         let (admin, _) = prepared(.patching())
-        database.limit = 0
+        (database.limit, database.isSealed) = (0, true)
         #expect(try admin.apply().commands?.first?.command.contains("REINDEX") == true)
-        database.limit = 20
+        (database.limit, database.isSealed) = (20, false)
         #expect(try admin.apply().text.contains("too early"))
+    }
+
+    @Test(arguments: [IndexedDatabase.Loophole.version, .monitor, .setting, .subscription, .workers])
+    func aDatabaseThatASuperuserCouldEnterNeedsAStatement(_ loophole: IndexedDatabase.Loophole) throws {
+        var (admin, isNew) = prepared(.patching(replicating: .pgsqlms))
+        switch loophole {
+        case .version: database.version = [9, 4]
+        case .monitor: admin.plan.postgres?[0].monitor = .init(database: "shop", user: nil)
+        default: database.loopholes = [loophole]
+        }
+        let refusal = try admin.apply()
+        #expect(refusal.exitStatus == 1 && refusal.commands == nil, "\(refusal.text)")
+        admin.plan.accepted = Waivers(refusal.seen.compactMap(\.waiver))
+        #expect(admin.plan.accepted.all.map(\.text) == ["collation:superusers-of-database"])
+        database.hasSuperuser = false
+        let command = try #require(try admin.apply().commands?.first?.command)
+        #expect(command.contains("closed_until_reindex") == [.subscription, .workers].contains(loophole))
+        #expect(try database.attend(isOnNewSystem: isNew) { try admin.apply() }.outcome == .finished)
+        #expect(!database.isCorrupt && !database.isSealed && database.holds == ["close", "rebuild"])
+    }
+
+    @Test func aDatabaseThatTheMonitorCouldNotEnterIsNeverClosed() throws {
+        var (admin, _) = prepared(.patching())
+        admin.plan.postgres?[0].monitor = .init(database: "shop", user: "monitor")
+        let outcome = try admin.apply()
+        #expect(outcome.commands == nil && outcome.text.contains("--accept collation:database@node1"))
+    }
+
+    @Test func aSessionOnAReplicaEndsBeforeItsPromotion() throws {
+        let (admin, _) = prepared(.patching(replicating: .pgsqlms))
+        (database.limit, database.isSealed) = (0, true)
+        let usual = admin.cluster.interceptor
+        admin.cluster.interceptor = { node, request, reply in
+            let reply = usual(node, request, reply)
+            guard node == "node1", var report = reply?.asCollations, report.hasServer else { return reply }
+            report.databases[0].sessions = 1
+            return .collations(report)
+        }
+        let outcome = try admin.apply()
+        #expect(outcome.commands?.map(\.node) == ["node1"] && admin.cluster.serviceNode == "node2", "\(outcome.text)")
+        admin.cluster.interceptor = usual
+        #expect(try admin.apply().commands?.first?.command.contains("REINDEX") == true)
     }
 
     @Test(arguments: [false, true], [nil, ApplicationKind.pgsqlms])
@@ -175,8 +229,14 @@ private final class SortedDatabase {
         #expect(outcome.text.contains("--accept collation:database@node1") == (order == "new"))
     }
 
-    @Test(arguments: ["old", "new"]) func aHandoverAndItsRollback(order: String) throws {
-        let (cluster, database) = (TwoSidedCluster(.cutover, size: 2), self.database)
+    @Test(
+        arguments: ["old", "new"],
+        [(UpgradePlan.Method.cutover, 2), (.cutover, 4), (.bridge, 2), (.bridge, 3), (.bridge, 5)]
+    )
+    func aHandoverAndItsRollback(order: String, _ shape: (UpgradePlan.Method, Int)) throws {
+        let (cluster, database) = (TwoSidedCluster(shape.0, size: shape.1), self.database)
+        // With equal votes, no node of two could leave a bridged cluster.
+        if shape == (.bridge, 2) { cluster.planVotes([1, 2]) }
         database.newOrder = order
         cluster.plan.postgres = [PostgresService("service:db", in: ["/data"], on: cluster.plan.order)]
         cluster.store(record(of: "service:db"))
@@ -187,8 +247,8 @@ private final class SortedDatabase {
         cluster.onChange = { database.serve(onNewSystem: isNew()) }
         cluster.interceptor = { database.reply(to: $1, isNew: $0.isNew) }
         let expected: [String] = order == "old" ? [] : ["close", "rebuild"]
-        _ = try database.attend(isOnNewSystem: isNew) { try cluster.driver().apply() }
-        #expect(isNew() == true && database.holds == expected && database.built == order)
+        let first = try database.attend(isOnNewSystem: isNew) { try cluster.driver().apply() }
+        #expect(isNew() == true && database.holds == expected && database.built == order, "\(first.text)")
         let outcome = try database.attend(isOnNewSystem: isNew) { try cluster.driver().rollBack(nil) }
         #expect(outcome.outcome == .rolledBack, "\(outcome.text)")
         #expect(database.holds == expected + expected)

@@ -23,6 +23,8 @@ private final class SharedServer {
     private let folder: TemporaryFolder
     private var isOnNewSystem: Bool?
     private var orders = 0
+    /// How often a client has written under the new order.
+    private(set) var newWrites = 0
 
     var data: String { "\(folder.path)/data" }
 
@@ -52,11 +54,17 @@ private final class SharedServer {
 
     @discardableResult
     func sql(_ text: String, in database: String = "shop", as user: String = "postgres") throws -> String {
-        try run(Shell.line(["psql", "-XAt", "-U", user, "-c", text, database]))
+        try run(Shell.line(["psql", "-XAtq", "-U", user, "-c", text, database]))
     }
 
     private func stop() throws {
         if isOnNewSystem != nil { try run("runuser -u postgres -- pg_ctl stop -D data -m fast") }
+    }
+
+    func restart() throws {
+        try stop()
+        isOnNewSystem = nil
+        try start(onNewSystem: false)
     }
 
     func start(onNewSystem isNew: Bool) throws {
@@ -67,12 +75,14 @@ private final class SharedServer {
         isOnNewSystem = isNew
     }
 
-    /// Returns whether the server has let the client in.
+    /// Returns whether the server has let the client in. It overrides what a default of the database would forbid.
     @discardableResult
-    func write() -> Bool {
+    func write(as user: String = "client") -> Bool {
         orders += 200
         let rows = "SELECT n, md5(n::text) FROM generate_series(\(orders), \(orders + 199)) n"
-        return (try? sql("INSERT INTO orders \(rows)", as: "client")) != nil
+        let isAdmitted = (try? sql("BEGIN READ WRITE; INSERT INTO orders \(rows); COMMIT", as: user)) != nil
+        if isAdmitted, isOnNewSystem == true { newWrites += 1 }
+        return isAdmitted
     }
 
     var isSound: Bool { (try? run("pg_amcheck -U postgres --heapallindexed --schema=public shop")) != nil }
@@ -95,7 +105,7 @@ struct SortOrderTests {
             if let isNew = isNew(cluster.serviceNode) {
                 #expect(throws: Never.self) { try server.start(onNewSystem: isNew) }
             }
-            if case .change = request { server.write() }
+            if case .change = request { for user in ["client", "postgres"] { server.write(as: user) } }
             guard case .query(.readCollations(let query)) = request else { return reply }
             return server.reply(to: query, isNew: isNew(node) == true)
         }
@@ -110,7 +120,12 @@ struct SortOrderTests {
     }
 
     /// Runs each command that the driver prints, and returns how many there were.
-    private func upgrade(_ cluster: ModelCluster, _ server: SharedServer, with services: [PostgresService]?) throws
+    private func upgrade(
+        _ cluster: ModelCluster,
+        _ server: SharedServer,
+        with services: [PostgresService]?,
+        beforeRebuild: (String) throws -> Void = { _ in }
+    ) throws
         -> Int
     {
         var plan = cluster.plan(.rolling)
@@ -127,6 +142,7 @@ struct SortOrderTests {
                 break
             }
             for command in outcome.commands ?? [] {
+                if command.command.contains("REINDEX") { try beforeRebuild(command.command) }
                 try server.run(command.command)
                 count += 1
             }
@@ -144,22 +160,69 @@ struct SortOrderTests {
             harmless.question == nil && harmless.findings.map(\.summary) == ["no index of database depends on a locale"]
         )
 
-        try server.sql("CREATE UNIQUE INDEX ON orders (name); CREATE INDEX ON orders (name COLLATE \"de-x-icu\")")
+        try server.sql("CREATE UNIQUE INDEX names ON orders (name); CREATE INDEX ON orders (name COLLATE \"de-x-icu\")")
         let planned = survey(of: server, in: checked)
         #expect(planned.question?.text.contains("shop (database)") == true)
         #expect(planned.findings.allSatisfy { $0.severity == .notice }, "\(planned.findings)")
         #expect(planned.findings.first?.summary.hasSuffix("icu:de and libc:en_US.UTF-8") == true)
         checked.store(planned.record)
-        #expect(try upgrade(checked, server, with: planned.services) == 2)
+        let commands = try upgrade(checked, server, with: planned.services) { rebuild in
+            #expect(server.newWrites == 0)
+            // The agents' monitors and a replica still get in, and a backup does not omit the database silently.
+            for database in ["postgres", "template1"] { try server.sql("SELECT 1", in: database) }
+            try server.run("pg_basebackup -U postgres --checkpoint=fast --no-sync -D replica")
+            #expect(throws: (any Error).self) { try server.run("pg_dumpall -U postgres > /dev/null") }
+            // A duplicate that the index does not know fails the rebuild, which leaves the database closed.
+            func repair(_ text: String) throws {
+                try server.run(
+                    "PGOPTIONS='-c local_preload_libraries=' psql -X -U postgres -c \(Shell.word(text)) shop"
+                )
+            }
+            try repair("UPDATE pg_index SET indisready = false WHERE indexrelid = 'names'::regclass")
+            try repair("INSERT INTO orders SELECT -1, min(name) FROM orders")
+            #expect(throws: (any Error).self) { try server.run(rebuild) }
+            #expect(!server.write(as: "postgres"))
+            try repair("DELETE FROM orders WHERE id = -1")
+        }
+        #expect(commands == 2)
+        #expect(server.write(as: "postgres"))
         #expect(server.write())
         #expect(server.isSound)
 
         try server.start(onNewSystem: false)
         try server.sql("REINDEX DATABASE shop")
+        // A connection limit alone does not stop the superuser.
+        try server.sql("ALTER DATABASE shop CONNECTION LIMIT 0")
         #expect(try upgrade(cluster(around: server), server, with: nil) == 0)
         #expect(!server.isSound)
         try server.sql("REINDEX DATABASE shop")
         #expect(server.isSound)
+    }
+
+    @Test func planRefusesADatabaseThatASuperuserCouldEnter() throws {
+        let server = try SharedServer()
+        let cluster = cluster(around: server)
+        func refusals() -> [String] {
+            survey(of: server, in: cluster).findings.filter { $0.severity == .critical }.map(\.summary)
+        }
+        try server.sql("CREATE INDEX ON orders (name)")
+        try server.sql("CREATE SUBSCRIPTION feed CONNECTION 'host=/nowhere' PUBLICATION feed WITH (connect = false)")
+        try server.sql("ALTER SYSTEM SET shared_preload_libraries = pg_stat_statements, '$libdir/auto_explain'")
+        try server.restart()
+        #expect(refusals() == [])
+        let changes = [
+            ("ALTER SYSTEM SET shared_preload_libraries = amcheck", "may start a worker"),
+            ("ALTER SUBSCRIPTION feed ENABLE", "has a subscription"),
+            ("ALTER ROLE client SET local_preload_libraries = own", "its own local_preload_libraries"),
+        ]
+        try server.sql(changes[0].0)
+        try server.restart()
+        for (change, cause) in changes {
+            try server.sql(change)
+            #expect(refusals().map { $0.contains(cause) } == [true], "\(change)")
+        }
+        try server.sql("CREATE TABLE names (name text PRIMARY KEY)", in: "postgres")
+        #expect(refusals().contains { $0.contains("stay open for the resource's monitor") })
     }
 
     @Test func aServerThatCannotBeAskedFailsThePlan() {

@@ -139,7 +139,7 @@ def _system(cluster: Cluster, node: Node, words: list[str]) -> Reply | None:
 def _collations(node: Node, has_server: bool) -> Reply:
     login = {"user": "postgres", "psql": "psql", "host": "/tmp", "port": "5432"}
     database = {"name": "orders", "collations": ["libc:en_US"], "files": [1], "limit": -1, "sessions": 0}
-    databases = [database | {"login": login, "version": [15]}] * has_server
+    databases = [database | {"login": login, "version": [15], "isSealed": False, "loopholes": []}] * has_server
     report = {"hasServer": has_server, "databases": databases, "orders": {"libc:en_US": node.sort_order}}
     return Reply(f"{json.dumps(report | {'program': '', 'glibc': [2, 36]})}\nringbridge-answer yes\n")
 

@@ -74,24 +74,53 @@ struct CollationChecks {
         let areAllKnown = findings.allSatisfy(evaluation.options.accepted.covers)
         for database in state.report.databases {
             let others = reports.filter { !state.report.differences(from: $0.report, in: database).isEmpty }
+            let closure = DatabaseClosure(database, of: service)
+            let isWaived = others.allSatisfy { evaluation.options.accepted.covers(waiver(on: $0.node)) }
+            if let holder, !isWaived, let loophole = closure.loophole {
+                let doubt = DriverFinding(.resource, node: holder, "\(loophole.summary): \(loophole.remedy)").final
+                findings.append(doubt.offering(closure.waiver, ", and pass"))
+                // Nobody is to close a database for a move that is refused.
+                guard evaluation.options.accepted.covers(closure.waiver) else { continue }
+            }
             if let holder, others.isEmpty {
                 guard demandsRebuild, areAllKnown, let files = state.closures[database.id] else { continue }
-                let isRebuilt = database.limit != 0 && files.isDisjoint(with: database.files)
-                state.closures[database.id] = isRebuilt ? nil : database.limit == 0 ? database.files : files
-                if !isRebuilt { findings.append(rebuilding(database, on: holder, limit: state.limits[database.id])) }
-            } else if holder != nil, database.isClosed, !others.isEmpty {
+                let isRebuilt = !database.isShut && files.isDisjoint(with: database.files)
+                state.closures[database.id] = isRebuilt ? nil : database.isShut ? database.files : files
+                if !isRebuilt { findings.append(rebuilding(closure, on: holder, limit: state.limits[database.id])) }
+            } else if holder != nil, closure.isInForce, !others.isEmpty {
                 if state.closures.updateValue(database.files, forKey: database.id) == nil { announce(database) }
                 state.wasClosed = true
             } else {
                 findings += others.map { other in
                     let collations = state.report.differences(from: other.report, in: database)
-                    return danger(to: database, under: collations, from: other.node, holder: holder)
+                    return danger(to: closure, under: collations, from: other.node, holder: holder)
                 }
             }
         }
         record.services[service.name] = state
         try site.store(record)
-        return findings
+        return findings + sessions(in: Set(state.closures.keys), onReplicasAmong: nodes.filter { $0 != holder })
+    }
+
+    /// A replica admits clients until it has replayed the closure, and their sessions outlive its promotion.
+    private func sessions(in closed: Set<String>, onReplicasAmong nodes: [String]) -> [DriverFinding] {
+        let running = (snapshot.instances ?? []).filter { $0.resource == service.name && $0.isRunning }.map(\.node)
+        let replicas = nodes.filter(running.contains)
+        guard !closed.isEmpty, !replicas.isEmpty else { return [] }
+        let answers = site.ask(.readCollations(CollationQuery(about: service)), on: replicas, for: \.asCollations)
+        return answers.flatMap { answer -> [DriverFinding] in
+            switch answer.result {
+            case .failure(let cause): return [unknown("whether its replica has sessions", on: answer.node, cause)]
+            case .success(let report):
+                return report.databases.filter { closed.contains($0.id) && $0.sessions > 0 }.map { database in
+                    let text = "its replica of \(database.name) has sessions, which could write after a promotion"
+                    var finding = DriverFinding(.manualStep, node: answer.node, text).final
+                    finding.command = DatabaseClosure(database, of: service).evictingCommand
+                    finding.waiver = waiver(on: answer.node)
+                    return finding
+                }
+            }
+        }
     }
 
     private func askHolder() -> Result<CollationReport, DriverFinding> {
@@ -102,13 +131,13 @@ struct CollationChecks {
 
     // MARK: Findings
 
-    private func danger(to database: IndexedDatabase, under collations: [String], from node: String, holder: String?)
+    private func danger(to closure: DatabaseClosure, under collations: [String], from node: String, holder: String?)
         -> DriverFinding
     {
         let cause =
             "has another sort order for \(Phrase.list(collations)), which would corrupt the indexes of the database "
-            + "\(database.name) of \(service.name)"
-        guard let holder, let command = database.closingCommand else {
+            + "\(closure.database.name) of \(service.name)"
+        guard let holder, let command = closure.closingCommand else {
             let remedy = "keep its clients out yourself until you have run REINDEX or restored a dump"
             return refusal("\(cause): \(remedy)", on: node, ", and pass")
         }
@@ -121,14 +150,13 @@ struct CollationChecks {
         return finding
     }
 
-    private func rebuilding(_ database: IndexedDatabase, on holder: String, limit: Int?) -> DriverFinding {
-        let state = database.limit == 0 ? "is closed until you rebuild" : "has been opened too early, so rebuild"
-        var finding = DriverFinding(
-            .manualStep,
-            node: holder,
-            "\(database.name) of \(service.name) \(state) its indexes"
-        )
-        finding.command = database.rebuildingCommand(reopeningWith: limit ?? -1)
+    private func rebuilding(_ closure: DatabaseClosure, on holder: String, limit: Int?) -> DriverFinding {
+        let state = closure.database.isShut ? "is closed until you rebuild" : "has been opened too early, so rebuild"
+        let text =
+            "\(closure.database.name) of \(service.name) \(state) its indexes. If that finds duplicates, log in "
+            + "\(closure.wayIn), remove them, and run the command again"
+        var finding = DriverFinding(.manualStep, node: holder, text)
+        finding.command = closure.rebuildingCommand(reopeningWith: limit ?? -1)
         finding.waiver = waiver(on: holder)
         return finding.final
     }

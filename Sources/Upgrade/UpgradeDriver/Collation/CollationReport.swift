@@ -1,17 +1,28 @@
-import Reporting
-
 /// A resource, or a service of rgmanager, that runs PostgreSQL.
 package struct PostgresService: Codable, Sendable, Equatable {
+    /// Where the agent `pgsql` logs in, and as which user if that is not the server's own.
+    package struct Monitor: Codable, Sendable, Equatable {
+        package var database: String
+        package var user: String?
+
+        package init(database: String, user: String?) {
+            self.database = database
+            self.user = user
+        }
+    }
+
     package var name: String
     /// Its servers are those whose data is in or below one of these.
     package var directories: [String]
     /// The nodes that can run it.
     package var hosts: [String]
+    package var monitor: Monitor?
 
-    package init(_ name: String, in directories: [String], on hosts: [String]) {
+    package init(_ name: String, in directories: [String], on hosts: [String], monitor: Monitor? = nil) {
         self.name = name
         self.directories = directories
         self.hosts = hosts
+        self.monitor = monitor
     }
 }
 
@@ -73,40 +84,18 @@ package struct IndexedDatabase: Codable, Sendable, Equatable {
     package var collations: [String]
     /// The file of each of those indexes. A rebuild gives it another.
     var files: Set<UInt32>
-    /// Its connection limit, which is part of the data, and so holds on whichever node has that.
+    /// Its connection limit.
     var limit: Int
+    var isSealed: Bool
+    /// Those that the server knows of.
+    var loopholes: [Loophole]
     var sessions: Int
     var login: Login
     var version: [Int]
 
     var id: String { "\(login.port)/\(name)" }
-    var isClosed: Bool { limit == 0 && sessions <= 0 }
-
-    /// Nil for a version without connection limits.
-    var closingCommand: String? {
-        guard !version.lexicographicallyPrecedes([8, 1]) else { return nil }
-        let column = version.lexicographicallyPrecedes([9, 2]) ? "procpid" : "pid"
-        let ending =
-            "SELECT pg_terminate_backend(\(column)) FROM pg_stat_activity "
-            + "WHERE datname = current_database() AND \(column) <> pg_backend_pid()"
-        return command([limiting(to: 0)] + (version.lexicographicallyPrecedes([8, 4]) ? [] : [ending]))
-    }
-
-    /// It stops at the first error, so a failed rebuild leaves the database closed.
-    func rebuildingCommand(reopeningWith limit: Int) -> String {
-        command([limiting(to: 0), "REINDEX DATABASE \(identifier)", limiting(to: limit)])
-    }
-
-    private var identifier: String { "\"\(name.replacing("\"", with: "\"\""))\"" }
-
-    private func limiting(to limit: Int) -> String { "ALTER DATABASE \(identifier) CONNECTION LIMIT \(limit)" }
-
-    private func command(_ statements: [String]) -> String {
-        let psql = ["env", "PGDATABASE=\(name)", login.psql, "-X", "-v", "ON_ERROR_STOP=1"]
-        let client = Shell.line(psql + ["-h", login.host, "-p", login.port])
-        let input = Shell.line(["printf", "%s; "] + statements)
-        return "\(input) | \(Shell.line(["su", "-s", "/bin/sh", "-c", client, login.user]))"
-    }
+    /// Whether any part of a `DatabaseClosure` is in place.
+    var isShut: Bool { limit == 0 || isSealed }
 }
 
 /// What the driver knows about the indexes when their server cannot be asked.

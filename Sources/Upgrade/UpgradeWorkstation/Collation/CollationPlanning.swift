@@ -66,7 +66,7 @@ struct CollationSurvey {
         } else {
             let strangers = comparePeers(of: service, with: report, of: holder)
             service.hosts.removeAll(where: strangers.contains)
-            describe(report, of: service.name)
+            describe(report, of: service)
         }
         record.note(report, of: service.name)
         services.append(service)
@@ -100,17 +100,37 @@ struct CollationSurvey {
         return strangers
     }
 
-    private mutating func describe(_ report: CollationReport, of name: String) {
+    private mutating func describe(_ report: CollationReport, of service: PostgresService) {
+        let name = service.name
         for database in report.databases {
             let collations = Phrase.list(database.collations)
             let summary = "the database \(database.name) of \(name) has indexes that depend on \(collations)"
             findings.append(Finding(.notice, about: Self.subject, summary))
             if changesOrder(report.glibc), database.collations.contains(where: { $0.hasPrefix("libc:") }) {
                 doomed.append("\(database.name) (\(name))")
+                refuseIfLeaky(DatabaseClosure(database, of: service), database.name, of: name)
             }
         }
         let summary = "a new system gets \(name) only if it sorts text alike, or you have closed those databases. "
         findings.append(Finding(.notice, about: Self.subject, summary + failover))
+    }
+
+    private mutating func refuseIfLeaky(_ closure: DatabaseClosure, _ database: String, of name: String) {
+        if closure.breaksMonitor {
+            let summary = "closing the database \(database) would make the monitor of \(name) fail"
+            refuse(summary, "set the resource's pgdb to template1", Waiver(.collation, of: name))
+        } else if let loophole = closure.loophole {
+            refuse(loophole.summary, loophole.remedy, closure.waiver, joinedBy: "and")
+        }
+    }
+
+    mutating func examine(_ container: PostgresContainer, keepsImages: Bool) {
+        let summary = "not checked: whether the indexes of \(container.id) depend on a locale"
+        guard let doubt = container.doubt(keepsImages: keepsImages) else {
+            let reason = ". Its container sorts as its image does, which this upgrade does not change"
+            return findings.append(Finding(.notice, about: Self.subject, summary + reason))
+        }
+        refuse("\(summary), although \(doubt.cause)", doubt.remedy, Waiver(.collation, of: container.id))
     }
 
     private mutating func unknown(_ candidate: Candidate, _ cause: String) {
@@ -126,9 +146,9 @@ struct CollationSurvey {
         )
     }
 
-    private mutating func refuse(_ summary: String, _ remedy: String, _ waiver: Waiver) {
+    private mutating func refuse(_ summary: String, _ remedy: String, _ waiver: Waiver, joinedBy word: String = "or") {
         let isWaived = accepted.covers(waiver)
-        let remedy = isWaived ? remedy : "\(remedy), or pass \(waiver.option)"
+        let remedy = isWaived ? remedy : "\(remedy), \(word) pass \(waiver.option)"
         findings.append(Finding(isWaived ? .warning : .critical, about: Self.subject, summary, remedy: remedy))
     }
 }
@@ -141,12 +161,19 @@ extension ConfiguredResource {
         let isScript = native.standard != "ocf" && native.type.contains(/(^|\/)postgres(ql)?([-@.\d]|$)/)
         return isScript || native.type == "pgsql" ? "/" : nil
     }
+
+    var postgresMonitor: PostgresService.Monitor? {
+        type == "pgsql" ? .init(database: self["pgdb"] ?? "template1", user: self["monitor_user"]) : nil
+    }
 }
 
 extension Planner {
     func checkCollations() throws {
         guard plan.system != nil, plan.hasPacemaker, let dc = plan.dc(in: survey) else { return }
-        let resources = ConfiguredResource.all(in: try CIBElement(ask(.readCIB, on: dc, for: \.asText)), on: dc)
+        let cib = try CIBElement(ask(.readCIB, on: dc, for: \.asText))
+        let all = ConfiguredResource.all(in: cib, on: dc)
+        let bundled = cib.descendants("bundle").flatMap { $0.descendants("primitive") }.map { $0["id"] }
+        let resources = all.filter { !bundled.contains($0.id) }
         let instances = survey[dc]?.instances ?? []
         let hosts = plan.nodes.filter { $0.onlyVotes != true }.map(\.name)
         let target = changesRelease ? targetRelease : nil
@@ -155,6 +182,9 @@ extension Planner {
             accepted: request.accepted,
             failover: "Until then that node stays in standby, so an unplanned failover can only use the other nodes"
         ) { target?.sortsDifferently(fromGlibc: $0) == true }
+        for container in PostgresContainer.all(in: cib, with: all) {
+            collations.examine(container, keepsImages: plan.isPatchRun)
+        }
         let named = resources.compactMap(\.postgresDirectory)
         // Any other agent may run a server on a file system of the cluster.
         func unclaimed(_ mount: String) -> String? {
@@ -163,10 +193,15 @@ extension Planner {
         for resource in resources {
             guard let directory = resource.postgresDirectory ?? resource.mount.flatMap(unclaimed) else { continue }
             let own = instances.filter { $0.resource == resource.id }
-            // A container brings its own libraries.
+            // A node outside the plan keeps its libraries.
             guard own.allSatisfy({ hosts.contains($0.node) }) else { continue }
             let copies = plan.replicated.first { $0.resource == resource.id }?.nodes
-            let service = PostgresService(resource.id, in: [directory], on: copies ?? hosts)
+            let service = PostgresService(
+                resource.id,
+                in: [directory],
+                on: copies ?? hosts,
+                monitor: resource.postgresMonitor
+            )
             let holder = own.first { $0.isRunning && $0.isService }?.node
             collations.examine(.init(service: service, holder: holder, isCertain: resource.mount == nil))
         }
@@ -205,7 +240,8 @@ extension CmanPlanner {
             let found = (service.facts?.databases ?? []).filter { $0.kind == .postgresql }.map(\.directory.path)
             let directories = found.isEmpty ? named : found + named.filter { $0 != "/" && !found.contains($0) }
             guard !directories.isEmpty else { continue }
-            let postgres = PostgresService(service.name, in: directories, on: service.nodes)
+            let monitor = resources?.filter { service.resources.contains($0.id) }.compactMap(\.postgresMonitor).first
+            let postgres = PostgresService(service.name, in: directories, on: service.nodes, monitor: monitor)
             collations.examine(.init(service: postgres, holder: owner(of: service.name)))
         }
         return try planner.adopt(collations)

@@ -28,6 +28,16 @@ ANY_TEXT = """JOIN pg_type t ON t.oid = a.atttypid
 # The bounds of partitions are compared like the keys of an index.
 PARTITIONS = """ UNION ALL SELECT 'row', 0, %s FROM pg_partitioned_table p
     JOIN pg_collation l ON l.oid = ANY (p.partcollation) WHERE p.partstrat = 'r'"""
+# `DatabaseClosure` sets the seal, and `IndexedDatabase.Loophole` has the other words.
+THIS_DATABASE = "(SELECT oid FROM pg_database WHERE datname = current_database())"
+CLOSURE = """SELECT 'row', CASE WHEN setdatabase <> 0 AND setrole = 0
+    AND entry = 'local_preload_libraries=closed_until_reindex' THEN 'seal' ELSE 'setting' END, ''
+    FROM pg_db_role_setting, unnest(setconfig) entry
+    WHERE setdatabase IN (0, %s) AND entry ~ '^local_preload_libraries='
+    UNION ALL SELECT 'row', 'libraries', setting FROM pg_settings WHERE name = 'shared_preload_libraries'"""
+SUBSCRIPTIONS = " UNION ALL SELECT 'row', 'subscription', '' FROM pg_subscription WHERE subenabled AND subdbid = %s"
+# These start no worker that writes to a table.
+HARMLESS_LIBRARIES = ["auth_delay", "auto_explain", "passwordcheck", "pg_prewarm", "pg_stat_statements", "pgaudit"]
 SOCKETS_LIMIT = 1 << 26
 PROVIDERS = {"c": "libc", "i": "icu"}
 
@@ -89,6 +99,8 @@ class Server:
                 become(self.owner.pw_uid, self.owner.pw_gid)
                 settings = {"HOME": self.owner.pw_dir, "PATH": os.environ["PATH"], "PGDATABASE": database}
                 settings.update({"PGUSER": self.owner.pw_name, "PGHOST": self.host, "PGPORT": self.port})
+                if self.version >= [9, 5]:
+                    settings["PGOPTIONS"] = "-c local_preload_libraries="
                 os.execvpe(self.psql, [self.psql, "-XAt", "-c", query], settings)
             finally:
                 os._exit(127)
@@ -98,6 +110,20 @@ class Server:
             cause = " ".join(lines[-2:]) or "it cannot be run"
             raise OSError("%s fails as %s in %s: %s" % (self.psql, self.owner.pw_name, database, cause))
         return [line.split("|")[1:] for line in lines if line.startswith("row|")]
+
+    def closure(self, database):
+        # type: (str) -> dict[str, object]
+        """Whether the database has the seal, and who would get past it."""
+        if self.version < [9, 5]:
+            return {"isSealed": False, "loopholes": []}
+        query = CLOSURE % THIS_DATABASE + (self.version >= [10] and SUBSCRIPTIONS % THIS_DATABASE or "")
+        rows = dict([(row[0], row[1]) for row in self.select(database, query)])
+        loopholes = [name for name in ("setting", "subscription") if name in rows]  # type: list[str]
+        # Only a superuser sees that setting.
+        libraries = re.findall(r"[^\s,\"]+", rows.get("libraries", "unknown").replace("$libdir/", ""))
+        if [name for name in libraries if name not in HARMLESS_LIBRARIES]:
+            loopholes.append("workers")
+        return {"isSealed": "seal" in rows, "loopholes": loopholes}
 
     def databases(self):
         # type: () -> list[dict[str, object]]
@@ -118,6 +144,7 @@ class Server:
                 entry["collations"] = ordered(["%s:%s" % (PROVIDERS[row[1]], row[2]) for row in indexes])
                 entry["login"] = {"user": self.owner.pw_name, "psql": self.psql, "host": self.host, "port": self.port}
                 entry["version"] = self.version
+                entry.update(self.closure(name))
                 found.append(entry)
         return found
 
