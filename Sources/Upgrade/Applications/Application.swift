@@ -12,6 +12,8 @@ package protocol Application: Sendable {
     var promotesAnyReplica: Bool { get }
     /// Whether the driver gives the successor its promotion score, because the agent gives a replica none.
     var needsAppointedSuccessor: Bool { get }
+    /// For how many seconds commits still wait for a replica after Pacemaker has stopped or promoted the last one.
+    var commitTimeout: Double { get }
     /// The part that Ringbridge cannot verify, and a `healthy` hook should.
     var blindSpot: String? { get }
     /// The resource parameters that it reads. None of them may be a secret.
@@ -52,6 +54,7 @@ extension Application {
     package var answersQuickly: Bool { false }
     package var promotesAnyReplica: Bool { false }
     package var needsAppointedSuccessor: Bool { false }
+    package var commitTimeout: Double { 0 }
     package var blindSpot: String? { nil }
     package var parameterNames: [String] { [] }
 

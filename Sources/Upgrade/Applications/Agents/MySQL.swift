@@ -31,6 +31,9 @@ struct MySQL: Application {
     /// The agent `mariadb` turns semi-synchronous replication on, whose commits wait for a replica until they time out.
     func commitPause(of service: ReplicatedService) -> CommitPause? { agent == .mariadb ? .whenReplicaStops : nil }
 
+    /// The default of `rpl_semi_sync_master_timeout`.
+    var commitTimeout: Double { agent == .mariadb ? 10 : 0 }
+
     func promotionCommand(for resource: String, on node: String) -> [String]? {
         UnknownAgent().promotionCommand(for: resource, on: node)
     }

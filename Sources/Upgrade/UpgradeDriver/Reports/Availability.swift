@@ -235,7 +235,7 @@ package struct Availability: PlanRecord, Equatable {
         }
     }
 
-    /// The history does not show when a pause ends, so it lasts until Pacemaker is seen idle.
+    /// The history does not show when a pause ends, so it lasts until Pacemaker is seen idle, and commits give up.
     private mutating func notePause(of service: ServiceBaseline, among instances: [ResourceInstance], at now: Double) {
         guard let cause = service.commitPause else { return }
         let resource = service.resource
@@ -245,8 +245,9 @@ package struct Availability: PlanRecord, Equatable {
         let changed = cause == .whenReplicaStops ? earlier.subtracting(current) : earlier.symmetricDifference(current)
         let formerPrimaries = runs[resource]?.map(\.node) ?? []
         let hasKeptPrimary = copies.contains { $0.isPromoted && formerPrimaries.contains($0.node) }
-        guard !changed.isEmpty, hasKeptPrimary else { return }
-        interruptions.append(Interruption(resource: resource, kind: .pause, start: idleAt, end: now))
+        let timeout = current.isEmpty && !copies.isEmpty ? service.kind.application.commitTimeout : 0
+        guard !changed.isEmpty, hasKeptPrimary || timeout > 0 else { return }
+        interruptions.append(Interruption(resource: resource, kind: .pause, start: idleAt, end: now + timeout))
     }
 
     private func runs(of instances: [ResourceInstance], _ operations: [ResourceOperation], _ survey: ClusterSurvey)
