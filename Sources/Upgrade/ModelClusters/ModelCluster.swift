@@ -238,6 +238,7 @@ package final class ModelCluster: UpgradeSite {
         if !able.contains(where: { $0.name == service }) { service = able.first?.name }
         let preferred = able.map(\.name).filter { scores(on: $0).contains("INFINITY") }
         if !preferred.isEmpty, !preferred.contains(where: { $0 == service }) { service = preferred.first }
+        if preferred.isEmpty, able.contains(where: { $0.name == home }) { service = home }
         if let service {
             update.strike(service, after: now - serviceSince, isPromotion: replication != nil)
             if update.excludes(service) { return schedule() }
@@ -285,7 +286,7 @@ package final class ModelCluster: UpgradeSite {
             ])
         case .simulate(let script):
             let changed = script.joined().map(\.change.setting)
-            if let name = service, let home, home != name, changed.contains(where: { $0.bannedNode == home }) {
+            if let name = service, let home, home != name, changed.contains(where: { $0.placement?.node == home }) {
                 let moves = [ResourceOperation(.demote, "database", on: name), .init(.promote, "database", on: home)]
                 return .simulation([[moves]])
             }

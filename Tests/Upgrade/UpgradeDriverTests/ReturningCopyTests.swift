@@ -98,6 +98,90 @@ import UpgradeModel
         #expect(admin.cluster.harm.isEmpty && admin.cluster.serviceNode == "node2")
     }
 
+    /// The hook tells the truth about the copies.
+    private func unknownAgent(_ kind: ApplicationKind, hasHook: Bool) -> Administrator {
+        let admin = administrator(kind)
+        let cluster = admin.cluster
+        cluster.replication?.resyncTime = 40
+        if hasHook { cluster.hooks.insert(.healthy) } else { cluster.hooks.remove(.healthy) }
+        cluster.hookFault = { [unowned cluster] hook in
+            let states = cluster.replication?.states(at: cluster.now).values.filter { $0 != .inSync }
+            return hook == .healthy && states?.isEmpty == false ? .failed("the replica lags") : nil
+        }
+        return admin
+    }
+
+    /// Like an administrator who waits for the replicas before each confirmation. Returns the nodes of the holds.
+    private func confirmEachHold(of admin: Administrator, _ command: (Driver) throws -> DriverOutcome) throws
+        -> [String]
+    {
+        var outcome = try command(admin.driver())
+        var holds: [String] = []
+        while outcome.exitStatus == 4, holds.count < 5, let waiver = outcome.seen.first?.waiver {
+            holds.append(waiver.finding ?? "")
+            admin.cluster.sleep(60)
+            outcome = try command(admin.driver { $0.accepted = Waivers([waiver]) })
+        }
+        #expect(outcome.exitStatus == 0 && admin.cluster.settings.isEmpty, "\(outcome.text)")
+        return holds
+    }
+
+    @Test(arguments: [ApplicationKind.other, .sqlServer], [false, true])
+    func theEndOfABanMovesNoPrimaryWithoutProof(_ kind: ApplicationKind, hasHook: Bool) throws {
+        let admin = unknownAgent(kind, hasHook: hasHook)
+        admin.cluster.home = "node2"
+        let holds = try confirmEachHold(of: admin) { try $0.apply() }
+        #expect(holds == (hasHook ? [] : ["database@node2", "database@node1"]))
+        #expect(admin.cluster.harm.isEmpty && admin.cluster.hosts == ["node1", "node2"], "\(admin.cluster.harm)")
+    }
+
+    @Test func anAbandonedSwitchoverIsNotUndoneWithoutProof() throws {
+        var admin = unknownAgent(.other, hasHook: false)
+        let cluster = admin.cluster
+        admin.plan.accepted = [.follow]
+        cluster.home = "node2"
+        try admin.apply()
+        cluster.sleep(60)
+        cluster.stepListener = { if $0 == .follow { cluster.replication?.broken = ["node2"] } }
+        cluster.refusal = {
+            guard case .change(.set(let change)) = $0, case .standby = change.setting else { return nil }
+            return .failure(DriverFinding(.stepFailed, "crm_attribute fails"))
+        }
+        let outcome = try admin.driver { $0.accepted = [.switchover] }.apply()
+        #expect(cluster.serviceNode == "node1" && cluster.harm.isEmpty, "\(outcome.text)")
+        #expect(try admin.statusText().contains("cannot fail over"))
+    }
+
+    @Test func aFailingHookKeepsTheBan() throws {
+        let admin = unknownAgent(.other, hasHook: true)
+        admin.cluster.replication?.broken = ["node1"]
+        let hook = admin.cluster.hookFault
+        admin.cluster.hookFault = { admin.cluster.update.nodes.isEmpty ? nil : hook($0) }
+        let outcome = try admin.apply()
+        #expect(outcome.text.contains("the replica lags"), "\(outcome.text)")
+        admin.cluster.nodes[1].active = []
+        #expect(admin.cluster.serviceNode == nil)
+        _ = try admin.driver { $0.accepted = [.primaryRuns] }.apply()
+        #expect(admin.cluster.serviceNode == "node1")
+    }
+
+    @Test func theHoldBeforeASwitchoverHindersNoFailover() throws {
+        let admin = unknownAgent(.other, hasHook: false)
+        #expect(try admin.apply().exitStatus == 4)
+        admin.cluster.sleep(60)
+        admin.cluster.nodes[1].isOn = false
+        #expect(admin.cluster.serviceNode == "node1" && admin.cluster.harm.isEmpty)
+    }
+
+    @Test func aBundleWithSeveralPrimariesNeedsConsentIfItHasAReplica() {
+        var plan = Administrator.patching(size: 3, replicating: .other).plan
+        plan.services[0].isInBundle = true
+        for (primaries, isRefused) in [(2, true), (3, false)] {
+            for index in 0..<3 { plan.services[0].copies[index].isPrimary = index < primaries }
+            #expect(plan.findingsOnBundles.isEmpty != isRefused)
+        }
+    }
+
     @Test func aBundleNeedsConsent() {
         var plan = administrator(.other).plan
         #expect(plan.findingsOnBundles.isEmpty)

@@ -49,6 +49,28 @@ import Testing
         #expect(try admin.apply().outcome == .finished && admin.cluster.harm.isEmpty)
     }
 
+    /// Once the step that moves the primary has passed its gate, a switchover by hand would lose the same writes.
+    @Test(arguments: queried + [.pgsqlms, .other]) func aReplicaThatBreaksAtAnyStepIsNotPromoted(
+        _ kind: ApplicationKind
+    )
+        throws
+    {
+        for moment in 1... {
+            let admin = Administrator.patching(replicating: kind)
+            let cluster = admin.cluster
+            var steps = 0
+            cluster.stepListener = { _ in
+                steps += 1
+                guard steps == moment, cluster.serviceNode == "node2" else { return }
+                cluster.replication?.broken = ["node1"]
+                cluster.hookFault = { $0 == .healthy ? .failed("the replica lags") : nil }
+            }
+            let outcome = try admin.apply()
+            guard cluster.replication?.broken.isEmpty == false else { return #expect(moment > 15) }
+            #expect(cluster.hosts.allSatisfy { $0 == "node2" }, "\(moment): \(outcome.text)")
+        }
+    }
+
     @Test(arguments: queried) func aReplicaThatCannotBeAskedIsNotInSync(_ kind: ApplicationKind) throws {
         let admin = administrator(kind)
         _ = try admin.driver { $0.limit = 1 }.apply()
@@ -81,6 +103,12 @@ import Testing
         }
         try admin.apply()
         #expect(appointed == (kind == .mariadb ? ["node1"] : []))
+    }
+
+    /// Commits wait once when the replica stops, and again when it has become a primary without a replica.
+    @Test(arguments: queried) func theReportHasTheTimeoutsOfSemiSynchronousCommits(_ kind: ApplicationKind) throws {
+        let pauses = try administrator(kind).apply().interruptions.filter { $0.kind == .pause }
+        #expect(pauses.map { $0.seconds >= 10 } == (kind == .mariadb ? [true, true] : []), "\(pauses)")
     }
 
     @Test func aFailbackNeedsItsOwnConfirmation() throws {
@@ -151,6 +179,12 @@ import Testing
             (service.kind, service.isInBundle) = (kind, true)
             for index in service.copies.indices where kind == .galera { service.copies[index].isPrimary = true }
             return .services([service])
+        }
+        if kind == .other {
+            // `plan` may not have known the bundle.
+            #expect(try apply(admin, confirming: ["switchover"]).seen.map(\.check) == [.bundlePromotion])
+            #expect(admin.cluster.update.nodes.isEmpty)
+            admin.plan.accepted = [.bundlePromotion]
         }
         let outcome = try admin.apply()
         #expect(outcome.exitStatus == 4 && outcome.node == (kind == .galera ? "node1" : "node2"), "\(outcome.text)")

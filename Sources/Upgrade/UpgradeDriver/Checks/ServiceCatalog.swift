@@ -137,8 +137,9 @@ extension Check {
         requires: "a hook or you have verified the replicas that Ringbridge cannot query",
         remedy: "Verify that the replicas are in sync",
         risk: "Can lose writes: a primary moves on your word alone. It covers only the next switchover of that run.",
-        phase: .probe
-    ) { $0.hasNothingToHandOver ? [] : try $0.unprovenSwitchovers() }
+        phase: .probe,
+        parts: [.bundlePromotion]
+    ) { $0.hasNothingToHandOver ? [] : try $0.unguardedBundles() + $0.unprovenSwitchovers() }
 
     static let switchedOver = Check(
         "switched-over",
@@ -154,10 +155,9 @@ extension Check {
         phase: .probe
     ) { try $0.manualSteps() }
 
-    /// Only `plan` has this one.
     package static let bundlePromotion = Check(
         "bundle-promotion",
-        requires: "no bundle has a single primary",
+        requires: "no bundle has a replica that could be promoted",
         remedy: "Upgrade this cluster by hand",
         risk: "Can lose writes: a returning replica in a bundle can be promoted before it has caught up."
     )

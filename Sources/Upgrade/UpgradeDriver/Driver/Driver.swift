@@ -227,6 +227,12 @@ package final class Driver {
     func waitForGate(_ gate: GateDefinition, of step: Step? = nil, while condition: Condition? = nil) throws
         -> ClusterSnapshot
     {
+        // A primary moves only on a proof from its own step's gate, however recent an earlier one is.
+        if let step, [.switchover, .standby].contains(step.id), let last = lastOpening?.snapshot,
+            last.instances?.contains(where: { $0.isPromoted && last.host(of: $0.node) == step.node?.name }) == true
+        {
+            lastOpening?.probedAt = nil
+        }
         var wait = GateWait(for: gate, driver: self)
         return try wait.run(while: condition, retreats: step?.retreats == true)
     }

@@ -21,15 +21,29 @@ extension GateEvaluation {
             }
         }
         guard faults.isEmpty else { return faults }
-        return snapshot.progress.returningCopies.filter { $0.node != leavingNode && snapshot.runs($0) }.map { copy in
-            let state = "\(copy.resource) on \(copy.node) cannot be promoted yet"
-            let remedy =
-                "a run lifts its ban once it is seen in sync; "
-                + "if only you can verify that, pass \(copy.waiver(of: .caughtUp).option)"
-            var ban = DriverFinding(.ban, node: copy.node, "\(state): \(remedy)")
-            ban.passingState = state
-            return ban
+        let banned = snapshot.progress.returningCopies.filter { $0.node != leavingNode && snapshot.runs($0) }
+        let services = try liveServices()
+        return banned.compactMap { copy in finding(onBanOf: copy, in: services.first { $0.resource == copy.resource }) }
+    }
+
+    private func finding(onBanOf copy: ReturningCopy, in service: ReplicatedService?) -> DriverFinding? {
+        var state = "\(copy.resource) on \(copy.node) cannot be promoted yet"
+        let proof = CopyProof(copy: copy, snapshot: snapshot, site: site, options: options)
+        switch snapshot.transition == nil ? service.flatMap(proof.objection) : nil {
+        case .switchover: return proof.request(because: "the end of its ban may move the primary there")
+        case .hookFails(let text) where gate.name == .retreat: return proof.request(because: text)
+        case .hookFails where gate.checks.contains(.applicationInRollback):
+            // That check reports it, with its own waiver.
+            return nil
+        case .hookFails(let text): state += " (\(text))"
+        case nil: break
         }
+        let remedy =
+            "a run lifts its ban once it is seen in sync; "
+            + "if only you can verify that, pass \(copy.waiver(of: .caughtUp).option)"
+        var ban = DriverFinding(.ban, node: copy.node, "\(state): \(remedy)")
+        ban.passingState = state
+        return ban
     }
 
     /// Asks the applications themselves.

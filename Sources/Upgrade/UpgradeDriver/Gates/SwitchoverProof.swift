@@ -77,6 +77,17 @@ extension GateEvaluation {
         }
     }
 
+    /// `plan` has refused those that it knew. A way back is never refused.
+    func unguardedBundles() throws(DriverFinding) -> [DriverFinding] {
+        guard gate.name == .leave, case .node(_, .upgrade) = gate.subject else { return [] }
+        return try liveServices().map(ServiceBaseline.init).compactMap { service in
+            service.dangerOfBundle.map {
+                DriverFinding(Problem(.replica, $0)).final
+                    .offering(.bundlePromotion, of: service.resource, ": if its agent prevents that, pass")
+            }
+        }
+    }
+
     /// The nodes that lose a working primary once the gate opens. A dead one has nothing to hand over.
     private func departingPrimaries(of service: ReplicatedService) -> [String] {
         let primaries = service.isInBundle ? service.primaries : snapshot.answeringPrimaries(of: service.resource)

@@ -5,9 +5,10 @@ import UpgradeModel
 /// Sets and lifts the bans of returning copies. Every gate looks after them, so one ends in whichever run and step its
 /// copy catches up.
 extension PacemakerMethod {
-    /// Precedes the end of a standby, or of a ban that has stopped a copy.
+    /// Precedes the end of a standby or of a ban.
     func guardCopies(stoppedBy setting: CIBSetting, on snapshot: ClusterSnapshot, through cibNode: String) throws {
-        for copy in plan.copies(stoppedBy: setting) where snapshot.mayLackWrites(copy, stoppedBy: setting) {
+        let stopped = plan.copies(stoppedBy: setting).filter { snapshot.mayLackWrites($0, stoppedBy: setting) }
+        for copy in stopped + unprovenSuccessors(heldBackBy: setting, on: snapshot) {
             if plan.accepts(copy.waiver(of: .primaryRuns)) { continue }
             try record(returning: progress.returningCopies.filter { $0 != copy } + [copy])
             if let mark = plan.mark(of: copy) { try driver.send(mark, to: [cibNode]) }
@@ -47,6 +48,20 @@ extension PacemakerMethod {
             let text = "\(copy.resource) cannot fail over to it, because its copy has not been seen in sync: \(remedy)"
             return DriverFinding(.ban, node: copy.node, text)
         }
+    }
+
+    /// The running copies that cannot be queried, and to which the end of `setting` would move their primary.
+    private func unprovenSuccessors(heldBackBy setting: CIBSetting, on snapshot: ClusterSnapshot) -> [ReturningCopy] {
+        guard case .location(let clone, let node, .some) = setting, progress.constraints.contains(setting) else {
+            return []
+        }
+        return plan.replicated.filter { $0.topLevel == clone && plan.needsOutsideProof($0) }
+            .map { ReturningCopy(resource: $0.resource, node: node) }
+            .filter { proof(of: $0, on: snapshot).mayBePromoted(without: setting) }
+    }
+
+    private func proof(of copy: ReturningCopy, on snapshot: ClusterSnapshot) -> CopyProof {
+        CopyProof(copy: copy, snapshot: snapshot, site: site, options: options)
     }
 
     private func renewBan(of copy: ReturningCopy, on snapshot: ClusterSnapshot, through cibNode: String) {
@@ -90,6 +105,7 @@ extension PacemakerMethod {
         // While the agent is at work, the CIB may still have the score from before the standby.
         return (inCIB == .inSync || isVouchedFor)
             && snapshot.transition?.contains { $0.resource == returning.resource } != true
+            && proof(of: returning, on: snapshot).objection(to: service) == nil
     }
 
     private func record(returning copies: [ReturningCopy]) throws {

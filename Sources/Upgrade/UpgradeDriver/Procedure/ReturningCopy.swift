@@ -13,6 +13,16 @@ struct ReturningCopy: Codable, Sendable, Hashable {
     func waiver(of check: Check) -> Waiver { Waiver(check, of: name) }
 }
 
+extension ServiceBaseline {
+    /// The copies of a bundle run on nodes of their own, which no such constraint reaches. Galera's agent finds the
+    /// newest data itself, and copies that are all primaries have no successor.
+    var dangerOfBundle: String? {
+        let primaries = copies.count(where: \.isPrimary)
+        guard isInBundle, primaries == 1 || kind != .galera && primaries < copies.count else { return nil }
+        return "\(resource) is in a bundle, so a returning copy could be promoted before it has caught up"
+    }
+}
+
 extension UpgradePlan {
     /// The copies that may start when `setting` ends.
     func copies(stoppedBy setting: CIBSetting) -> [ReturningCopy] {
@@ -38,11 +48,10 @@ extension UpgradePlan {
 
     func unban(of copy: ReturningCopy) -> CIBChange { CIBChange(ban(of: copy).setting, nil) }
 
-    /// For `plan`. The copies of a bundle run on nodes of their own, which no such constraint reaches.
+    /// For `plan`.
     package var findingsOnBundles: [Finding] {
-        replicated.filter { $0.isInBundle && $0.copies.count(where: \.isPrimary) == 1 }.map { service in
-            let summary =
-                "\(service.resource) is in a bundle, so a returning copy could be promoted before it has caught up"
+        replicated.compactMap { service -> Finding? in
+            guard let summary = service.dangerOfBundle else { return nil }
             let waiver = Waiver(.bundlePromotion, of: service.resource)
             guard !accepts(waiver) else {
                 return Finding(.warning, about: "replicas", summary)
