@@ -11,7 +11,9 @@ from pathlib import Path
 from lab.campaign.procedure import STOP_RELAYS
 from lab.cluster.waiting import wait_until
 from lab.driver import installation
+from lab.driver.applications.asynchronous import Asynchronous
 from lab.driver.command import WORKING_DIRECTORY, Command, Line
+from lab.driver.cuts import Cuts
 from lab.driver.faults import LASTING, Faults
 from lab.driver.hooks import Hooks
 from lab.driver.plan import Ending, Fault, Mishap
@@ -47,6 +49,9 @@ class Administrator:
         self._manual_steps = 0
         self._dry_run: Line | None = None
         self._timers: list[threading.Timer] = []
+        self._cuts: Cuts | None = None
+        if site.plan.cut_everywhere and isinstance(site.application, Asynchronous):
+            self._cuts = Cuts(site, self.faults, site.application)
 
     def plan_arguments(self) -> list[str]:
         """The arguments of `ringbridge upgrade` that make the plan."""
@@ -90,7 +95,7 @@ class Administrator:
         self.hooks.is_planning = False
         if code != 0:
             return False
-        if plan.ending is Ending.FINISH and not (plan.faults or plan.kill_everywhere or plan.restart):
+        if plan.ending is Ending.FINISH and not (plan.faults or plan.kill_everywhere or self._cuts or plan.restart):
             line = f"ringbridge upgrade apply {DIRECTORY} --dry-run --json"
             command = Command(self._site.workstation, line, self._directory / "dry-run")
             self._dry_run = command.lines[-1] if command.follow() == 0 else {"steps": []}
@@ -143,9 +148,11 @@ class Administrator:
             elif (
                 outcome == "failed"
                 and (failures := failures + 1)
-                <= 2 * (len(self._plan.faults) - len(self.faults.pending)) + self._is_hasty()
+                <= 2 * (len(self._plan.faults) - len(self.faults.pending) + bool(self._cuts)) + self._is_hasty()
             ):
                 self._repair(waits_for_hook=failures == 1)
+                if self._cuts:
+                    self._cuts.repair()
                 if "it needs you before it starts" in result.get("remedy", ""):
                     self._release_former_primary(self._site.named(result["node"]))
                 verb = "rollback" if ending is Ending.FAILURE and verb == "apply" else verb
@@ -228,7 +235,7 @@ class Administrator:
         if is_driver:
             self._driver = command
         has_faults = self._plan.kill_everywhere or any(fault.when != "in" for fault in self.faults.pending)
-        code = command.follow(self._react if is_driver and has_faults else None)
+        code = command.follow(self._react if is_driver and (has_faults or self._cuts) else None)
         while is_driver and self._timers:
             self._timers.pop().join()
         self.lines += command.lines
@@ -252,6 +259,8 @@ class Administrator:
             self._driver.kill()
 
     def _react(self, line: Line) -> None:
+        if self._cuts:
+            self._cuts.react(line)
         if line.get("event") != "step" or line.get("state") not in ("started", "done"):
             return
         step, state = line["step"], line["state"]

@@ -35,10 +35,8 @@ def _replica_faults(name: str, layout: Layout) -> dict[str, Plan]:
 
 
 def _asynchronous(application: Workload) -> dict[str, Plan]:
-    """The link of the upgraded replica hangs once the driver has seen it in sync, and before the switchover."""
     plan = Plan(replace(TWO, knet=True, application=application))
-    hanging = Fault(Mishap.STALE_REPLICA, "in", "after-node")
-    return {application.value: plan, f"{application}-broken": replace(plan, faults=(hanging,))}
+    return {application.value: plan, f"{application}-broken": replace(plan, cut_everywhere=True)}
 
 
 CASES = {

@@ -4,6 +4,7 @@ import itertools
 from pathlib import Path
 
 from lab.driver.command import Line
+from lab.figures import report_figures
 from lab.judge.evidence import read
 
 
@@ -32,7 +33,7 @@ def times(directory: Path, lines: list[Line]) -> list[str]:
 
 
 def application(directory: Path) -> list[str]:
-    """How long a slowed replica needed, and the client's longest pause beside that of a manual switchover."""
+    """How long a slowed replica needed, the cuts, and the client's longest pause beside that of a manual switchover."""
     evidence = read(directory)
     lines = []
     for fault in evidence.events("fault"):
@@ -42,6 +43,10 @@ def application(directory: Path) -> list[str]:
         working = min((since for since, copies in evidence.copies if since > time and node in copies), default=None)
         if fault["mishap"] == "slow-replica" and started and working:
             lines.append(f"node{node} caught up in {working - started:.0f} s")
+    if cuts := {(event["node"], event["step"]) for event in evidence.events("cut")}:
+        objections = sum(event["value"] for event in evidence.events("mended"))
+        report_figures(cut_steps=len(cuts), objections=objections)
+        lines.append(f"the replication was cut at {len(cuts)} steps, and the driver objected {objections} times")
     for _ in evidence.events("manual-switchover"):
         begun = evidence.events("command")[0]["started"]
         times = [time for time, _, _ in evidence.writes]

@@ -142,6 +142,8 @@ class Plan:
     """The commands come from the runbook."""
     kill_everywhere: bool = False
     """The driver is killed before and after every step."""
+    cut_everywhere: bool = False
+    """The replication of Redis or MariaDB hangs at every step."""
     order: tuple[int, ...] = ()
     """`plan --order`."""
     failback: bool = False

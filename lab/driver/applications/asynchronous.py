@@ -7,6 +7,7 @@ from lab.cluster.cib import Cib
 from lab.cluster.database import TIMEOUT, require
 from lab.cluster.node import Node
 from lab.cluster.shape import Shape
+from lab.cluster.waiting import wait_until
 from lab.driver.applications.application import Application
 from lab.harness import LaboratoryError, Output
 
@@ -51,6 +52,10 @@ class Asynchronous(Application):
         """The primary, and the replicas that have its recent writes."""
         return set(self._copies(client))
 
+    def primary(self, client: Node) -> str | None:
+        """The name of the node that accepts writes."""
+        return next(iter(self._copies(client)), None)
+
     def rows(self, client: Node) -> list[int] | None:
         """The writes that the primary has."""
         answers = [self._read_rows(client, name) for name in self._copies(client)[:1]]
@@ -64,6 +69,10 @@ class Asynchronous(Application):
         """Nothing from the primary reaches the running `node` any more, and neither side is told."""
         self._mends[node.number] = node.drop({"input": f"tcp sport {self.port}"})
         return True
+
+    def is_spoiled(self, node: Node) -> bool:
+        """A boot ends that."""
+        return self._mends.get(node.number) in node.repairs
 
     def rebuild(self, node: Node) -> None:
         """The replica catches up by itself."""
@@ -120,9 +129,20 @@ class Redis(Asynchronous):
     def create(self, nodes: Sequence[Node]) -> None:
         """Redis creates its files itself."""
 
+    def start_client(self, client: Node) -> None:
+        """Each server starts as a primary, and would accept writes until the agent has made it a replica."""
+        addresses = [self._shape.address(number, 0) for number in self._shape.members]
+        if not wait_until(lambda: any("connected" in self._ask(client, a, "role").text for a in addresses), TIMEOUT, 1):
+            raise LaboratoryError("no replica of Redis connects to a primary")
+        super().start_client(client)
+
     def _read_rows(self, client: Node, server: str) -> Output:
+        return self._ask(client, server, "zrange", "writes", "0", "-1")
+
+    @staticmethod
+    def _ask(client: Node, server: str, *command: str) -> Output:
         login = ("--user", "client", "--pass", "none", "--no-auth-warning")
-        return client.host.run("redis-cli", "-h", server, *login, "zrange", "writes", "0", "-1", timeout=TIMEOUT)
+        return client.host.run("redis-cli", "-h", server, *login, *command, timeout=TIMEOUT)
 
 
 class MySql(Asynchronous):
