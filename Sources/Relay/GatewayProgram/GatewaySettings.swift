@@ -44,7 +44,7 @@ public struct GatewaySettings {
             )
         }
         for section in sections {
-            try section.allowOnly(["name", "config", "node", "dialect"])
+            try section.allowOnly(["name", "config", "node", "dialect", "withoutCheckpoints"])
             var gateway = GatewayConfiguration(
                 ring: try Self.name(of: section, besides: rings.first?.gateway.ring),
                 groups: groups
@@ -54,6 +54,10 @@ public struct GatewaySettings {
             if let peerSection, let timeout = try Self.timeout(of: peerSection) { gateway.timeout = timeout }
             let node = try Self.node(of: section, in: directory)
             rings.append(Ring(gateway: gateway, node: node, totem: try node.ringForGateway()))
+            if try section.flag("withoutCheckpoints") != true, var refusal = node.threatToCheckpoints {
+                refusal.remedy.replace("pass --without-checkpoints", with: "set rings[].withoutCheckpoints to true")
+                throw refusal
+            }
         }
         if let peerSection { peer = try Self.peer(of: peerSection, in: directory) }
         let standard = "\(RuntimeDirectory.ofThisBoot)/gateway-\(rings[0].gateway.ring).sock"

@@ -61,6 +61,17 @@ import Testing
         #expect(try !read().summary(lacksFencers: true).contains("not checked"))
     }
 
+    @Test func aGatewayCostsNoMemberItsCheckpoints() throws {
+        func ring(_ keys: String, node: Int) throws -> GatewaySettings {
+            let yaml = Self.yaml.replacing("node: n3", with: "node: n\(node), \(keys)")
+            return try read(yaml, votes: (1...3).map { $0 == node ? 0 : 1 })
+        }
+        #expect(try ring("dialect: corosync-3", node: 1).rings[0].node.id == 1)
+        expectRefusal("withoutCheckpoints") { try ring("dialect: corosync-1", node: 2) }
+        #expect(try ring("dialect: corosync-1", node: 3).rings[0].node.id == 3)
+        #expect(try ring("dialect: corosync-1, withoutCheckpoints: true", node: 2).rings[0].node.id == 2)
+    }
+
     @Test func aGatewayWithAVoteIsRefused() { expectRefusal("quorum_votes to 0") { try read(votes: [1, 1, 1]) } }
 
     @Test(arguments: [
