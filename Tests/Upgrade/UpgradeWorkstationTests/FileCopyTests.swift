@@ -123,6 +123,34 @@ import UpgradeDriver
         #expect(shop.new[journal] == (existsAtFirst ? "1\n2\n" : "2\n"))
     }
 
+    /// What the settings name, and two files that the service opens only briefly. The second appears after the handover.
+    private static let unusualPlaces = [
+        ["/usr/share/till", "/usr/share/till/rates", "/usr/share/till/conf/later.xml"],
+        ["/var/log/takings", "/var/log/takings-20200101.txt", "/var/log/takings-20200102.txt"],
+        ["/var/log/orders.log", "/var/log/orders.log", "/var/log/orders.log.1"],
+    ]
+
+    @Test(arguments: unusualPlaces) func dataInAnUnusualPlaceMovesEveryTime(paths: [String]) throws {
+        let shop = try RecordedShop()
+        let (first, second) = (paths[1], paths[2])
+        try shop.oak.must("put \(first) 1; echo DATA=\(paths[0]) >> /etc/sysconfig/till")
+        try #require(try shop.record() == [:])
+        try #require(try shop.prepare().status == 0)
+        let records = shop.across
+        let giver = try #require(try records.localFiles(of: Self.service)?.lastOwner)
+        try shop.oak.must("echo 2 >> \(first); cp /boot.sh /running.sh; : > /boot.sh")
+        _ = try records.copyFiles(of: Self.service, from: giver, to: new, isLast: true)
+        try shop.new.must("echo 3 >> \(first); put \(second) 1")
+        _ = try records.copyFiles(of: Self.service, from: FileHolder(new, seenAt: 0), to: old, isLast: true)
+        _ = try records.restFiles(of: Self.service, on: new, hasLeftSide: true)
+        #expect([shop.oak[first], shop.oak[second]] == ["1\n2\n3\n", "1\n"])
+        try shop.oak.must("echo 4 >> \(first); cp /running.sh /boot.sh")
+        try #require(try shop.record(["oak"]) == [:])
+        _ = try shop.later.updateFiles(on: "elm", for: [Self.service])
+        _ = try shop.later.copyRecordedFiles(of: Self.service, from: old, to: new)
+        #expect([shop.new[first], shop.new[second]] == ["1\n2\n3\n4\n", "1\n"])
+    }
+
     @Test func aDirectoryWithTheNameOfTheScriptIsTheServices() throws {
         let shop = try RecordedShop()
         try shop.oak.must("put /var/tmp/till/computed 1")

@@ -243,8 +243,9 @@ struct FileMove {
             let waiver = method.options.accepted.covers(general) ? general : Waiver(.recorded, of: "copy-of-\(name)")
             let finding = DriverFinding(.stepFailed, node: node, text.visible)
             if let tree = (error as? DisputedFiles)?.tree, !method.options.accepted.covers(waiver) {
+                let age = isPresent(holder.host) ? "" : ", and the versions here can be much older than the last copy"
                 let remedy = tree.remedy(after: method.options.accepted)
-                let choice = finding.offering(.leaving(tree.path, by: name), ": \(remedy)")
+                let choice = finding.offering(.leaving(tree.path, by: name), "\(age): \(remedy)")
                 throw driver.failure(at: nil, step.node, [choice])
             }
             try requireWaiver(of: finding.offering(waiver, ": fix that, or copy them yourself and pass"))

@@ -96,6 +96,7 @@ class Delivery:
     def check(self, path):
         # type: (str) -> None
         """The giver is not trusted, and neither is a link that the service's user could have made."""
+        self.index.rules.admit(path)
         tops = [above for above in ancestors(path) if above in self.index.rules.trees]
         if not tops or path != os.path.normpath(path) or SYSTEM.match(path) or COMMON.match(path):
             raise ValueError("%s is none of the service's files" % path)

@@ -11,10 +11,10 @@ import sys
 import time
 
 from file_acls import read_acls
-from file_rules import ABSENT, DIRECTORY, FILE, LINK, MOUNT, PROGRAM, REGULAR, Entry, is_below
+from file_rules import ABSENT, DIRECTORY, FILE, LINK, MOUNT, PROGRAM, REGULAR, Entry, is_below, is_code_in_usr
 from node_text import decode, digest, encode, hashing, names_in, read
 from old_files import STATE, foreign_mounts, is_gone, is_pid_file, loose_mounts, owner
-from path_kinds import CODE, COMMON, DISTRIBUTION, HOLDING, PASSWORDS, SYSTEM, has_program, is_within
+from path_kinds import CODE, COMMON, HOLDING, PASSWORDS, SYSTEM, has_program, is_within
 
 MYPY = False
 if MYPY:
@@ -133,6 +133,10 @@ class Index:
             self.drafts = entries_in(file)
         self.shared = [os.path.realpath(path) for path in request.get("skip", [])] + foreign_mounts()
         self.mounts = dict.fromkeys(self.shared + loose_mounts())
+        for parent in dict.fromkeys([os.path.dirname(stem) for stem in rules.stems if not self.is_shared(stem)]):
+            for path in [parent + "/" + name for name in names_in(parent)]:
+                if not is_below(path, self.mounts) and not os.path.isdir(path):
+                    rules.admit(path)
         opened, self.mapped = files_in_use()
         self.busy = dict.fromkeys([path for path in opened + list(self.mapped) if is_below(path, rules.trees)])
         self.is_last = "last" in request
@@ -268,7 +272,7 @@ class Index:
         if entry.path in self.entries and entry.has_content_of(former):
             entry.is_adapted, entry.has_changed = former.is_adapted, former.has_changed
         elif self.state == SERVING or (is_giver and not is_code):
-            is_of_system = entry.path.startswith("/etc/init.d/") or bool(DISTRIBUTION.match(entry.path))
+            is_of_system = entry.path.startswith("/etc/init.d/") or is_code_in_usr(entry) or is_code_in_usr(former)
             entry.is_adapted = is_code and (former.is_adapted or (self.is_new and is_of_system))
             entry.has_changed = self.is_new or not self.is_first
         else:

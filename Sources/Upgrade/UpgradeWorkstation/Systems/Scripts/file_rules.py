@@ -5,7 +5,7 @@ import os
 import re
 
 from node_text import ordered
-from path_kinds import CODE, COMPANION, DISTRIBUTION, PASSWORDS, SETTINGS, ancestors, may_be_written
+from path_kinds import CODE, COMPANION, DISTRIBUTION, PASSWORDS, SETTINGS, ancestors, is_numbered, may_be_written
 
 # The kinds of an entry. A `PROGRAM` is a regular file too, and a `MOUNT` is never entered.
 FILE, PROGRAM, LINK, DIRECTORY, MOUNT, ABSENT = "file", "program", "link", "directory", "mount", "absent"
@@ -43,12 +43,16 @@ def is_below(path, tops):
     return path in tops
 
 
+def is_code_in_usr(entry):
+    # type: (Entry) -> bool
+    """A service's trees in /usr belong to no package of the old system, so any other file there may be its data."""
+    return bool(DISTRIBUTION.match(entry.path) and (entry.kind == PROGRAM or CODE.match(entry.path)))
+
+
 def looks_like_setting(entry):
     # type: (Entry) -> bool
-    path = entry.path
-    return bool(
-        entry.kind == PROGRAM or DISTRIBUTION.match(path) or (SETTINGS.match(path) and not PASSWORDS.match(path))
-    )
+    is_named_so = SETTINGS.match(entry.path) and not PASSWORDS.match(entry.path)
+    return bool(entry.kind == PROGRAM or is_code_in_usr(entry) or is_named_so)
 
 
 class Rules:
@@ -61,6 +65,8 @@ class Rules:
         self.expected = paths("expected")
         self.trees = paths("tree")
         self.trees.update(self.expected)
+        # The names whose numbered files are trees too.
+        self.stems = [tree for tree in self.trees if tree in self.expected or tree.startswith("/var/log/")]
         self.queues = paths("queue")
         # The trees that other services use too, and what is known to be theirs in those.
         self.common = paths("common")
@@ -71,6 +77,12 @@ class Rules:
         self.data_directories = {}  # type: dict[str, None]
         self.above_written = {}  # type: dict[str, None]
         self.add_written(request.get("written", []))
+
+    def admit(self, path):
+        # type: (str) -> None
+        """For a file that may have appeared since the survey."""
+        if [stem for stem in self.stems if is_numbered(path, stem)] and not is_below(path, self.trees):
+            self.trees[path] = None
 
     def add_written(self, paths):
         # type: (list[str]) -> None

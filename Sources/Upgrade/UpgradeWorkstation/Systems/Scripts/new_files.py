@@ -184,7 +184,10 @@ class Restoration:
                     continue
                 # The new package's version of an unchanged default is the better one.
                 is_default = path in stock or bool(INIT_FUNCTIONS.match(path))
-                self.put(archive, member, path, trees[above[-1]] and not DISTRIBUTION.match(path), is_default)
+                # In /usr, only what an earlier run has restored is known to belong to no package.
+                is_ours = self.options.command == "update" and path in self.ledger.files
+                replaces = trees[above[-1]] and (is_ours or not DISTRIBUTION.match(path))
+                self.put(archive, member, path, replaces, is_default)
         self.refused += [tree for tree in trees if tree not in present]
         self.remove_all_but(present, {tree for tree in trees if tree in present})
         self.ledger.trees.update(trees)

@@ -5,7 +5,7 @@ import os
 import re
 import stat
 
-from node_text import LONGEST_PATH, TEXT_LIMIT, expanded, is_printable, ordered, read, tokens
+from node_text import LONGEST_PATH, TEXT_LIMIT, expanded, is_printable, names_in, ordered, read, tokens
 from old_accounts import Accounts
 from old_files import walk
 from old_logs import LOG_DIRECTORY, Logs  # noqa: F401
@@ -13,7 +13,7 @@ from old_packages import BASE, Packages  # noqa: F401
 from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, INIT_FUNCTIONS, RUNTIME, SYSTEM, ancestors, is_within, own_tree
 
 # Python 2.3 has no imports in parentheses.
-from path_kinds import LOGS, SETTINGS  # isort: skip
+from path_kinds import LOGS, SETTINGS, is_numbered  # isort: skip
 
 SCAN_LIMIT = 1000
 PATH_LIMIT = 20000
@@ -185,8 +185,18 @@ class Needs:
             self.place(path)
             if path in self.named_by and may_become_data(path):
                 self.expected[path] = None
+                self.keep_numbered(path)
         else:
             self.keep(path, is_own, is_program)
+            if path.startswith(LOG_DIRECTORY + "/"):
+                self.keep_numbered(path)
+
+    def keep_numbered(self, stem):
+        # type: (str) -> None
+        parent = os.path.dirname(stem)
+        for path in [parent + "/" + name for name in names_in(parent)]:
+            if is_numbered(path, stem) and os.path.isfile(path):
+                self.trees[path] = None
 
     def place(self, path):
         # type: (str) -> None

@@ -22,7 +22,7 @@ from old_packages import Packages
 from old_processes import Processes
 from old_related import FILE_LIMIT, Related
 from old_unsaved import Unsaved, unmounted_data
-from path_kinds import DISTRIBUTION, LOGS, PASSWORDS, SETTINGS, ancestors, is_within, own_tree
+from path_kinds import CODE, DISTRIBUTION, LOGS, PASSWORDS, SETTINGS, ancestors, is_within, own_tree
 
 SECRETS_PER_FILE = 16
 FACT_LIMIT = 2000
@@ -63,8 +63,9 @@ def may_be_data(path, status):
     if PASSWORDS.match(path) and stat.S_ISREG(status.st_mode):
         return True
     if stat.S_ISDIR(status.st_mode):
-        return not (SETTINGS.match(path + "/") or DISTRIBUTION.match(path))
-    return not (SETTINGS.match(path) or DISTRIBUTION.match(path) or status.st_mode & stat.S_IXUSR)
+        return not SETTINGS.match(path + "/")
+    is_code = status.st_mode & stat.S_IXUSR or (DISTRIBUTION.match(path) and CODE.match(path))
+    return not (SETTINGS.match(path) or is_code)
 
 
 class Survey:
@@ -300,6 +301,9 @@ def main(arguments):
         etc += walk(path, [], 1)
     covered = list(survey.counted) + list(survey.left_out) + left_behind
     survey.left_out.update(Unsaved(survey.packages, covered, survey.shared + survey.foreign + survey.loose).found)
+    for path in list(survey.left_out):
+        if survey.logs.has_only_logs(path, survey.shared + survey.foreign):
+            survey.left_out[path] = "has only logs that logrotate rotates"
     survey.left_out.update(unmounted_data(survey.shared, survey.foreign))
     # The new package's script of that name would read other settings.
     scripts = [path for _, needs in examined for path in needs.own_programs if needs.named_by.get(path) == ""]

@@ -76,6 +76,12 @@ def own_tree(path):
     return ([above for above in ancestors(path) if not COMMON.match(above)] + [path])[0]
 
 
+def is_numbered(path, stem):
+    # type: (str, str) -> bool
+    """Whether a program that was given the name `stem` may have made `path` from it, with a number or a date."""
+    return path.startswith(stem) and bool(re.match(r"[._-]\d[^/]*$", path[len(stem) :]))
+
+
 def has_program(mode, start):
     # type: (int, str) -> bool
     """`start` is the beginning of the file. Data may be executable too, as on a share of Samba's."""
@@ -87,4 +93,4 @@ def may_be_written(path, is_program):
     """Whether a service may have written the file, whatever it is called."""
     if path.startswith("/var/spool/") or PASSWORDS.match(path):
         return True
-    return not (is_program or path.startswith("/etc/") or DISTRIBUTION.match(path) or CODE.match(path))
+    return not (is_program or path.startswith("/etc/") or CODE.match(path))
