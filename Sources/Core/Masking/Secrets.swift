@@ -7,17 +7,21 @@ package enum Secrets {
     private static let names = [
         "password", "passwd", "passphrase", "_pwd", ";pwd", "_pass", ",pass", "secret", "secret_key", "access_key",
         "api_key", "apikey", "_token", "?token", "&token", "signature", "&sig", "regcode", "community", "_kg",
+        "sst_auth",
     ]
     /// By program, the options whose value is secret although their names do not say so.
     private static let options: [Substring: [String]] = [
         "sshpass": ["-p"], "hdbsql": ["-p"], "pcs": ["-p"], "useradd": ["-p"], "usermod": ["-p"], "mongo": ["-p"],
         "mongosh": ["-p"], "mongodump": ["-p"], "ipmitool": ["-P"], "sqlcmd": ["-P"], "redis-cli": ["-a", "--pass"],
-        "curl": ["-u", "--user"], "smbclient": ["-U"],
+        "curl": ["-u", "--user"], "smbclient": ["-U"], "mysqladmin": ["-p", "password"],
+        "mariadb-admin": ["-p", "password"],
     ]
     /// The same for the programs whose names begin alike.
     private static let families: KeyValuePairs<String, [String]> = [
         "fence_": ["-p"], "mysql": ["-p"], "mariadb": ["-p"], "ldap": ["-w"], "snmp": ["-c", "-A", "-X"],
     ]
+    /// Other fence agents have a flag -P.
+    private static let snmpFenceOptions = ["-p", "-P", "-c"]
     /// Pacemaker's tools take a parameter's name in one option, and its value in one of these.
     private static let valueOptions = ["-v", "--parameter-value", "--update"]
     /// Oracle's tools take `USER/PASSWORD`.
@@ -101,9 +105,7 @@ package enum Secrets {
             let separator = rest.prefix { $0 == " " || $0 == "=" }
             let value = rest[separator.endIndex...]
             result += separator + (value.isEmpty ? "" : mask)
-            rest = droppingValue(
-                word.lowercased().hasSuffix("authorization:") ? droppingValue(value).dropFirst() : value
-            )
+            rest = droppingValue(value, after: head)
             found(value[..<rest.startIndex])
         }
         return result + rest
@@ -118,6 +120,8 @@ package enum Secrets {
         private var secretOptions: [String] = []
         private var isOfOracle = false
         private var previous: Substring?
+        /// In ipmitool's `set password ID SECRET`.
+        private var awaitsUserID = false
 
         init(_ words: [Substring]) {
             namesSecret = words.contains { word in
@@ -127,17 +131,33 @@ package enum Secrets {
             isOfCIBSecret = words.contains { $0.hasSuffix("cibsecret") }
         }
 
-        /// Where a secret follows. In the middle of a sentence, "password:" announces none.
+        /// Where a secret follows.
         mutating func endOfName(in word: Substring) -> String.Index? {
             defer { previous = word }
             let program = word.split { "/`'\"(=".contains($0) }.last ?? ""
-            if let own = options[program] ?? families.first(where: { program.hasPrefix($0.key) })?.value {
+            if ["&&", "||", "|", ";"].contains(word) {
+                secretOptions = []
+            } else if let own = secretOptionsOf(program) {
                 // In `-pmysql`, the program is the value.
                 if !word.hasPrefix("-") { secretOptions = own }
             } else if program.hasPrefix("crm_"), namesSecret {
                 secretOptions = valueOptions
             }
-            if let option = secretOptions.first(where: word.hasPrefix) { return word.prefix(option.count).endIndex }
+            // The audit log has each argument as aNUMBER="TEXT".
+            let argument =
+                word.hasPrefix("a") ? word.firstRange(of: "=\"").map { word[$0.upperBound...] } ?? word : word
+            if let option = secretOptions.first(where: argument.hasPrefix) {
+                return argument.prefix(option.count).endIndex
+            }
+            if awaitsUserID {
+                awaitsUserID = false
+                return word.endIndex
+            }
+            let next = word.base[word.endIndex...].dropFirst().prefix { !$0.isWhitespace }
+            if word == "password", previous == "set", secretOptions == options["ipmitool"], Int(next) != nil {
+                awaitsUserID = true
+                return nil
+            }
             if oracleTools.contains(program) {
                 isOfOracle = true
             } else if isOfOracle, word.dropFirst().contains("/"), let slash = word.firstIndex(of: "/"),
@@ -150,7 +170,16 @@ package enum Secrets {
                 let isQuoted = name.last.map(quotes.contains) == true
                 let isKey = word[index] == "=" || isQuoted || previous == nil && !name.contains("/")
                 let isValue = namesSecret && (name == "value" || name == "@value")
-                if isKey, isValue || isSecret(name.dropLast(isQuoted ? 1 : 0)) { return word.index(after: index) }
+                let isVariable = name.hasSuffix("PASS") && !name.hasSuffix("BYPASS")
+                if isKey, isValue || isVariable || isSecret(name.dropLast(isQuoted ? 1 : 0)) {
+                    return word.index(after: index)
+                }
+                // CIFS takes `user=NAME%PASSWORD`.
+                if name.hasSuffix("user") || name.hasSuffix("username"),
+                    let mark = word[index...].prefix(while: { $0 != "," }).firstIndex(of: "%")
+                {
+                    return word.index(after: mark)
+                }
             }
             return isFollowedBySecret(word, program: program) ? word.endIndex : nil
         }
@@ -162,6 +191,9 @@ package enum Secrets {
             case "requirepass", "masterauth": return true
             case "by": return previous?.lowercased() == "identified"
             case "password" where following.hasPrefix(" '"): return true
+            case "password:":
+                // A sentence may end with the password, or with MySQL's "using password: YES".
+                return previous != "(using" && following.split(whereSeparator: \.isWhitespace).count == 1
             default:
                 // `crm resource param ID set NAME VALUE`, and `cibsecret set ID NAME VALUE`.
                 let isSet = previous == "set" || isOfCIBSecret && program != "cibsecret"
@@ -171,15 +203,32 @@ package enum Secrets {
         }
     }
 
+    private static func secretOptionsOf(_ program: Substring) -> [String]? {
+        // cron logs the user in parentheses.
+        guard !program.hasSuffix(")") else { return nil }
+        if program.hasPrefix("fence_"), program.hasSuffix("_snmp") || program == "fence_ifmib" {
+            return snmpFenceOptions
+        }
+        return options[program] ?? families.first { program.hasPrefix($0.key) }?.value
+    }
+
     private static func isSecret(_ name: some StringProtocol) -> Bool {
         let longestName = 10
         let ending = String(name.suffix(longestName).lowercased().map { $0 == "-" ? "_" : $0 })
         return names.contains(where: ending.hasSuffix)
     }
 
-    /// A value ends like a word of the shell.
-    private static func droppingValue(_ text: Substring) -> Substring {
-        var quote: Character?
+    private static func droppingValue(_ text: Substring, after head: Substring) -> Substring {
+        if head.lowercased().hasSuffix("authorization:") { return droppingWord(droppingWord(text).dropFirst()) }
+        // A diff of the CIB quotes no value.
+        if head == "@value=" { return text[(text.firstRange(of: ", @")?.lowerBound ?? text.endIndex)...] }
+        // The whole assignment may be quoted.
+        return droppingWord(text, within: quotes.first { quote in !head.count { $0 == quote }.isMultiple(of: 2) })
+    }
+
+    /// Drops a word of the shell, or its rest if that begins within quotes.
+    private static func droppingWord(_ text: Substring, within open: Character? = nil) -> Substring {
+        var quote = open
         var isEscaped = false
         return text.drop { character in
             defer { isEscaped = !isEscaped && character == "\\" }

@@ -13,6 +13,8 @@ import Testing
         "crm_resource -r pdu -p passwd -v % --force", "crm resource param pdu set passwd %", "cibsecret set a passwd %",
         "COMMAND=pcs host auth -u hacluster -p % n1", "CREATE USER a IDENTIFIED BY % ;", "echo % | passwd --stdin a",
         "mount -o user=a,pass=% //a/b", "snmpwalk -c % pdu", "ldapsearch -w % -x",
+        "--wsrep_sst_auth=% --datadir=/d", "mysqladmin -u root password % -v", "DBPASS=% backup",
+        "ipmitool user set password 2 % 20", "fence_apc_snmp -P % -o on",
     ]
 
     @Test(arguments: 1...10 as ClosedRange<UInt64>) func onlyTheSecretIsReplaced(seed: UInt64) {
@@ -30,12 +32,17 @@ import Testing
         "Permission denied (publickey,password).", "Access denied (using password: YES)", "token: 3000, token=3000",
         "/etc/passwd: no such file", "ssh -p 22 root@node1", "mysql --port=3306", "sudo: PWD=/root ; USER=root",
         "Failed password for root from 10.0.0.1", "cannot reach http://db:8080", "<nvpair name=\"ip\" value=\"a\"/>",
+        "(mysql) CMD (mkdir -p /backup)", "mkdir /var/lib/mysql && cp -pr /a /b", "BYPASS=1", "fence_ipmilan -P -o on",
     ])
     func anExplanationStaysAsItIs(text: String) { #expect(Secrets.masked(text) == text) }
 
     @Test(arguments: [
         ("sqlplus -s shop/canary@db @/opt/a.sql", "sqlplus -s shop/*** @/opt/a.sql"),
         ("cannot connect to pg://shop:cana", "cannot connect to pg://***"), ("mysql -pmysql db", "mysql -p*** db"),
+        ("pcs stonith update f 'password=two words' a=1", "pcs stonith update f 'password=*** a=1"),
+        ("nvpair[@id='f-passwd']: @value=two words, @a=1", "nvpair[@id='f-passwd']: @value=***, @a=1"),
+        (#"a0="mysql" a1="-pcanary" a2="db""#, #"a0="mysql" a1="-p*** a2="db""#),
+        ("login failed, password: canary", "login failed, password: ***"), ("-o user=a%canary", "-o user=a%***"),
     ])
     func aSecretWithinAWordIsReplaced(text: String, expected: String) { #expect(Secrets.masked(text) == expected) }
 
@@ -50,6 +57,7 @@ import Testing
             ("passwd", "a b", ["a b"]), ("pass", "a", ["a"]), ("hexadecimal_kg", "0a", ["0a"]),
             ("options", "user=u,password=a,uid=5", ["a", "a,uid=5"]), ("url", "pg://u:a@db", ["a"]),
             ("passwd_script", "/bin/a", []), ("token", "21000", []), ("passwd", "lrm://", []),
+            ("options", "user=u%a", ["a"]), ("options", "--wsrep_sst_auth=u:a -v", ["u:a"]),
         ] as [(String, String, [String])]
     )
     func theSecretsOfAParameter(name: String, value: String, secrets: [String]) {
