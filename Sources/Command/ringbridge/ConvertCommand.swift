@@ -224,7 +224,7 @@ struct ConvertCommand: ParsableCommand {
         let report = check.check()
         StandardError.write("No conversion is needed: the cluster uses knet, so the output is the old file.\n\n")
         StandardError.write(report.text)
-        throw ExitCode(report.exitStatus)
+        if report.hasFailed { throw ExitCode(1) }
     }
 
     func validate() throws {

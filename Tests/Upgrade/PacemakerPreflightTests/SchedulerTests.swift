@@ -235,6 +235,17 @@ import Testing
         }
     }
 
+    @Test(arguments: [("rhel-9.0", false), ("debian-13", false), ("debian-12", true), ("rhel-9", true)])
+    func aNewRootMustHaveThePacemakerOfItsRelease(name: String, fits: Bool) throws {
+        let (release, new) = (SystemRelease(named: name), try Self.tools("2.1.5"))
+        func isAccepted(announcing version: PacemakerVersion?) -> Bool {
+            (try? PacemakerTarget(version: version, release: release, running: nil, old: nil, new: new, host: nil))
+                != nil
+        }
+        #expect(isAccepted(announcing: nil) == fits)
+        #expect(isAccepted(announcing: PacemakerVersion("2.1.5")))
+    }
+
     @Test(arguments: [
         "rhel-8.10", "rhel-9.0", "rhel-9.4", "rhel-9.30", "rhel-9", "rhel-10", "debian-12", "ubuntu-22.04",
     ])

@@ -57,6 +57,15 @@ public struct PacemakerTarget: Sendable {
                 remedy: "omit --pacemaker, or pass the root directory of that version"
             )
         }
+        if version == nil, let release, let new,
+            PacemakerVersion(release.pacemaker)?.includes(new.version) == false || !release.mayShip(new.version)
+        {
+            throw ConfigurationError(
+                ConfigurationPlace(file: new.root ?? "/"),
+                "has Pacemaker \(new.version), which the release of --release does not ship",
+                remedy: "pass the root directory of that release, or --pacemaker \(new.version) if the nodes get that"
+            )
+        }
         self.release = release
         self.old = old
         self.new = new
