@@ -84,7 +84,7 @@ extension Check {
     package static let recorded = Check(
         "recorded",
         requires: "what the services need of the old system is saved",
-        remedy: "Repair the node's Python or tar, or make room in the plan's directory",
+        remedy: "Fix what the finding names, or decide with its waiver",
         risk: "Local files, such as passwords, are lost with the old system, or are outdated on the new one.",
         phase: .probe
     ) { try $0.failedRecords() }
