@@ -83,6 +83,7 @@ class _Node:
         self._cluster = cluster.root.get("name")
         self.files = defaultdict(str, {"/dev/null": "", "/proc/stat": "btime 1\n", "/proc/mounts": ROOT_MOUNT})
         self.files["/proc/sys/kernel/random/boot_id"] = f"{uuid.uuid4()}\n"
+        self.files.update(dict.fromkeys(("/proc/1/maps", "/proc/2/maps"), ""))
         self.files["/sys/block/ram0/dev"] = "1:0\n"
         self.files["/sys/block/ram0/holders/.keep"] = ""
         self._answers: dict[str, dict[str, str]] = defaultdict(lambda: defaultdict(str))

@@ -46,7 +46,11 @@ WITHOUT_NODES = (
     "finish plan --json --settle 0 --timeout 1",
     "rollback plan --json --settle 0 --timeout 1",
 )
-FILE_UPDATES = ("update the files that prepare.sh has restored", "copy the local files that have changed")
+FILE_UPDATES = (
+    "update the files that prepare.sh has restored",
+    "copy the local files that have changed",
+    "cluster-preparation from each node, and remove it there",
+)
 VERDICT_KEY = re.compile(r"\.(outages|interruptions|serviceInterruptions|notes)\[\]")
 """What a result has only if a service was down."""
 QUERIES = ("healthy ", "check ", "check_health ")

@@ -34,7 +34,10 @@ import Testing
         let folder = "\(temporary.path)/copy"
         try command.release.copy(to: folder)
         let result = try Program.run(command.arguments, in: folder)
-        #expect(command.statuses.contains(result.status), "\(result.errors)")
+        // The changelog announces this status for a check that is incomplete, which used to pass.
+        let isCheck = command.arguments[0] == "check" || command.arguments.contains("--check")
+        let isIncomplete = isCheck && result.output.contains(/(?i)not checked: |"unchecked"/)
+        #expect((command.statuses + (isIncomplete ? [3] : [])).contains(result.status), "\(result.errors)")
         guard let name = command.output else { return }
         let old = try command.release.text(of: "outputs/\(name)")
         switch URL(fileURLWithPath: name).pathExtension {

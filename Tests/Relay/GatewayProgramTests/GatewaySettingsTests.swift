@@ -20,7 +20,7 @@ import Testing
         let nodes = zip(1..., votes).map {
             "node {\nname: n\($0)\nnodeid: \($0)\nring0_addr: 127.0.0.\($0)\nquorum_votes: \($1)\n}\n"
         }
-        let totem = "totem {\nversion: 2\ncluster_name: c\ncrypto_cipher: none\ncrypto_hash: none\n}\n"
+        let totem = "totem {\nversion: 2\ncluster_name: c\nsecauth: off\ncrypto_cipher: none\ncrypto_hash: none\n}\n"
         try folder.write(
             "east.conf",
             "\(totem)nodelist {\n\(nodes.joined())}\nquorum {\nprovider: corosync_votequorum\n\(quorum)\n}\n"
