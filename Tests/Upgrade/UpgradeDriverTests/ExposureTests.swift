@@ -12,7 +12,11 @@ import Testing
     private func watch(_ admin: Administrator) -> () -> Set<Exposure> {
         var seen: Set<Exposure> = []
         admin.cluster.interceptor = { [unowned cluster = admin.cluster] _, request, reply in
-            let isBanned = cluster.settings.contains { $0.key.placement != nil && $0.value == "-INFINITY" }
+            // A node in standby could take nothing over anyway.
+            let isBanned = cluster.settings.contains { setting, value in
+                guard let node = setting.placement?.node, value == "-INFINITY" else { return false }
+                return cluster.settings[.standby(node: node)] != "on"
+            }
             let isWeak = isBanned || cluster.settings[.maintenanceMode] == "true"
             #expect(!isWeak || cluster.exposure != nil, "\(cluster.settings)")
             if case .change(.stop) = request { #expect(cluster.exposure == nil) }

@@ -29,7 +29,8 @@ import UpgradeModel
         /// After a switchover, a node has nothing left for some of the other checks to object to.
         func exercises(_ check: Check) -> Bool {
             // With a hook `healthy`, it has nothing to object to. `SwitchoverProofTests` has this check.
-            guard check != .switchover else { return false }
+            // These clusters keep no archives, so `RestorationArchiveTests` has that one.
+            guard check != .switchover, check != .archived else { return false }
             return self != .switchover
                 || [.replication, .replicas, .primaryRuns, .replicaCanStart, .switchedOver].contains(check)
         }
