@@ -130,6 +130,19 @@ import UpgradeDriver
         #expect(sources(of: "7000/tcp", on: shop.new) == ["10.9.0.0/16"] + Self.nodes)
     }
 
+    @Test func wrappersFailThePlanIfAServiceObeysThem() throws {
+        let shop = try shop(rules: nil)
+        try shop.elm.must("put /etc/hosts.deny 'ALL: ALL'")
+        try #require(try shop.record(["elm"]) == [:])
+        #expect(try shop.recorder.firewallFindings(accepting: []).map(\.severity) == [.warning])
+        var record = try #require(try shop.recorder.store.records(of: ["oak"])["oak"])
+        record.survey.services["service:till"]?.processFacts.append("mapped /lib64/libwrap.so.0.7.6")
+        try shop.recorder.store.save(record, of: "oak")
+        #expect(try shop.recorder.firewallFindings(accepting: []).map(\.severity) == [.critical])
+        let waiver = try #require(Waiver(parsing: "firewall:wrappers-of-elm"))
+        #expect(try shop.recorder.firewallFindings(accepting: Waivers([waiver])).map(\.severity) == [.warning])
+    }
+
     @Test func aNewSystemWithoutAFirewallIsNotPrepared() throws {
         let shop = try shop(rules: ["-s 10.9.0.0/16 -j ACCEPT"])
         try shop.new.must("rm /usr/local/bin/firewall-offline-cmd")

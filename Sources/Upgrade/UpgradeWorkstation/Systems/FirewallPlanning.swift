@@ -8,12 +8,8 @@ extension SystemRecorder {
         return plan.order.flatMap { node -> [Finding] in
             guard let firewall = records[node]?.survey.firewall else { return [] }
             let openings = PortOpenings(of: node, in: plan, services: services, firewall: firewall)
-            var findings: [Finding] = []
-            if firewall.hasWrappers, !openings.all.isEmpty {
-                let summary = "the TCP wrappers of \(node) keep clients out, and new systems may ignore hosts.deny"
-                let remedy = "if a service relies on them, restrict its ports with iptables too, and plan again"
-                findings.append(.warn(summary, remedy: remedy, about: "firewall"))
-            }
+            let isWrapped = firewall.hasWrappers && !openings.all.isEmpty
+            let findings = isWrapped ? [finding(aboutWrappersOf: node, in: records, accepting: accepted)] : []
             guard !openings.inexact.isEmpty else { return findings }
             let waiver = Waiver(.firewall, of: "rules-of-\(node)")
             let summary =
@@ -28,5 +24,26 @@ extension SystemRecorder {
                 + "and admit the other clients yourself on the new system"
             return findings + [.fail(summary, remedy: remedy, about: "firewall")]
         }
+    }
+
+    /// It fails only if a service is known to obey them, because many sites have them just for sshd.
+    private func finding(aboutWrappersOf node: String, in records: [String: SystemRecord], accepting accepted: Waivers)
+        -> Finding
+    {
+        let obeying = services.filter { service in
+            let facts = records.values.flatMap { $0.survey.services[service.name]?.processFacts ?? [] }
+            let usesThem = service.servesNFS3 || facts.contains { $0.hasPrefix("mapped ") && $0.contains("/libwrap.") }
+            return usesThem && service.nodes.contains(node)
+        }
+        let summary = "the TCP wrappers of \(node) keep clients out, and no new system gets its hosts.deny"
+        let waiver = Waiver(.firewall, of: "wrappers-of-\(node)")
+        guard !obeying.isEmpty, !accepted.covers(waiver) else {
+            let remedy = "if a service relies on them, restrict its ports with iptables too, and plan again"
+            return .warn(summary, remedy: remedy, about: "firewall")
+        }
+        let remedy =
+            "make sure that iptables keeps the same clients from \(Phrase.shortList(obeying.map(\.name))), "
+            + "then pass \(waiver.option)"
+        return .fail(summary, remedy: remedy, about: "firewall")
     }
 }
