@@ -210,12 +210,18 @@ class Interruptions(unittest.TestCase):
         def press_twice(driver):
             self.send(driver, signal.SIGINT)
             driver.send_signal(signal.SIGINT)
+            driver.wait(timeout=120)
 
         status, bans, steps = self.interrupt('"location"', press_twice)
         self.assertEqual((status, len(bans), steps.count("switchover")), (-signal.SIGINT, 1, 0))
 
     def test_without_a_ban_a_first_signal_ends_it_at_once(self):
-        status, _, steps = self.interrupt('"standby"', lambda driver: self.send(driver, signal.SIGINT))
+        def press(driver):
+            driver.send_signal(signal.SIGINT)
+            # The node's answer would race with the signal.
+            driver.wait(timeout=120)
+
+        status, _, steps = self.interrupt('"standby"', press)
         self.assertEqual((status, steps.count("standby")), (-signal.SIGINT, 0))
 
     def test_after_the_loss_of_the_terminal_the_node_returns_and_no_other_leaves(self):
