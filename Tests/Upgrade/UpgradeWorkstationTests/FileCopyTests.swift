@@ -104,6 +104,7 @@ import UpgradeDriver
             """
             put /etc/init.d/till '#!/bin/sh' 'LOGS=/var/log/till'; put /var/log/till/error_log-20200101 old
             printf '\(content)' > /var/log/till/till.log; put /etc/logrotate.d/till '\(entry)' '}'
+            put /etc/logrotate.d/till.rpmsave '/var/log/till/*log {' '}'
             sed -i 's|3<> [^ ]*|4>> /var/log/till/till.log|' /boot.sh; rm -r /var/lib/till
             """
         )

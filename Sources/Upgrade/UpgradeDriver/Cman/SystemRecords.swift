@@ -29,7 +29,8 @@ package protocol SystemRecords {
     func restFiles(of service: String, on host: FileHost, hasLeftSide: Bool) throws -> FileUpdate
     /// What `plan` says about the old nodes' firewalls.
     func firewallFindings(accepting accepted: Waivers) throws -> [Finding]
-    /// Takes the shared files from the groups that only happen to have an old id. Returns sentences without a full stop.
+    /// Takes the shared files from the groups that only happen to have an old id. Returns sentences without a
+    /// full stop.
     func regroupSharedFiles(on nodes: [String]) throws -> [String]
     /// Moves what the preparation and the copies have left on the node into an archive. Returns its path, if any.
     func collectLeftovers(of node: String) throws -> String?

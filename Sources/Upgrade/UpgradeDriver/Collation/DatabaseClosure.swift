@@ -27,7 +27,8 @@ package struct DatabaseClosure {
     /// Whether even the connection limit could make the agent's monitor fail.
     package var breaksMonitor: Bool { service.monitor?.database == database.name && service.monitor?.user != nil }
 
-    /// Why a superuser could write to the closed database, and what to do about that. Nil if it cannot be closed at all.
+    /// Why a superuser could write to the closed database, and what to do about that. Nil if it cannot be closed at
+    /// all.
     package var loophole: (summary: String, remedy: String)? {
         guard isPossible, let loophole = loopholes.first else { return nil }
         let summary =

@@ -19,6 +19,8 @@ COMPRESSED = re.compile(r".*\.(gz|bz2|xz|zip|Z)$")
 # In bytes, how much of a log must be text.
 SAMPLE = 4096
 SETTINGS, SETTINGS_DIRECTORY = "/etc/logrotate.conf", "/etc/logrotate.d"
+# logrotate skips backups and disabled files there. Its list differs between versions, so only plain names count.
+ACTIVE_NAME = re.compile(r"\w[\w-]*(\.conf)?$")
 # The scripts and options of an entry may name any path.
 OPTIONS = re.compile(r"\{[^{}]*\}")
 ROTATED_SUFFIX = re.compile(r"[.-]\d[\d-]*(\.(gz|bz2|xz|zip|Z))?$")
@@ -28,7 +30,8 @@ class Logs:
     def __init__(self, packages):
         # type: (Packages) -> None
         self.patterns = []  # type: list[str]
-        for path in [SETTINGS] + [SETTINGS_DIRECTORY + "/" + name for name in names_in(SETTINGS_DIRECTORY)]:
+        names = [name for name in names_in(SETTINGS_DIRECTORY) if ACTIVE_NAME.match(name)]
+        for path in [SETTINGS] + [SETTINGS_DIRECTORY + "/" + name for name in names]:
             # A package may ship its entry as a comment, as MySQL's does. The site's own comment may mean the opposite.
             text = packages.is_stock(path) and read(path) or COMMENT.sub("", read(path))
             # A script may have braces of its own.
