@@ -149,6 +149,13 @@ import UpgradeDriver
         let output = try shop.prepare().output
         #expect(output.contains("everybody can reach 7000/tcp"))
         #expect(!output.contains("The system is prepared"))
+        func lacksFirewall(printing rules: String) throws -> Bool {
+            try shop.new.must("put /usr/local/bin/iptables-save '#!/bin/sh' \"printf '*filter\\n\(rules)\\n'\"")
+            try shop.new.must("chmod +x /usr/local/bin/iptables-save")
+            return try shop.later.lacks(of: "elm", for: nil).contains { $0.text.contains("could reach 7000/tcp") }
+        }
+        #expect(try lacksFirewall(printing: ":INPUT ACCEPT\\n:FORWARD DROP"))
+        #expect(try !lacksFirewall(printing: ":INPUT ACCEPT\\n-A INPUT -j own\\n-A own -j REJECT"))
     }
 
     @Test func eachPortOfNFSFollowsTheRulesOfItsOldNumber() throws {

@@ -26,6 +26,14 @@ extension SystemRecorder {
         }
     }
 
+    /// A new system needs a firewall if the old one has kept any client from the service's ports.
+    func firewallRequirement(of service: RecordedService, on node: String, _ old: SystemSurvey.Firewall?)
+        -> [SystemSurvey.Requirement]
+    {
+        let ports = old.map { PortOpenings(of: node, in: plan, services: [service], firewall: $0).restricted } ?? []
+        return ports.isEmpty ? [] : [.init(kind: .firewall, subject: ports.joined(separator: " "))]
+    }
+
     /// It fails only if a service is known to obey them, because many sites have them just for sshd.
     private func finding(aboutWrappersOf node: String, in records: [String: SystemRecord], accepting accepted: Waivers)
         -> Finding

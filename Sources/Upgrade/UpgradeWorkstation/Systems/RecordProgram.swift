@@ -32,7 +32,10 @@ enum RecordProgram {
             ]
         case .leftovers: Self.oldFiles.modules + ["new_leftovers", EmbeddedFiles.new_leftovers_py]
         case .newFiles: common + ["new_files", EmbeddedFiles.new_files_py]
-        case .newSurvey: Self.newFiles.modules + ["new_survey", EmbeddedFiles.new_survey_py]
+        case .newSurvey:
+            Self.newFiles.modules + [
+                "new_firewall", EmbeddedFiles.new_firewall_py, "new_survey", EmbeddedFiles.new_survey_py,
+            ]
         }
     }
 

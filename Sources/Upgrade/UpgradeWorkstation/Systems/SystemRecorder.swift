@@ -166,8 +166,12 @@ struct SystemRecorder: SystemRecords {
     // MARK: The new systems
 
     func lacks(of node: String, for names: [String]?) throws -> [SystemLack] {
-        let needs = needs(of: node, for: names, in: try store.records(of: plan.order))
-        let questions = needs.flatMap { need in need.requirements.map { (service: need.service.name, need: $0) } }
+        let records = try store.records(of: plan.order)
+        let needs = needs(of: node, for: names, in: records)
+        let questions = needs.flatMap { need in
+            let firewall = firewallRequirement(of: need.service, on: node, records[node]?.survey.firewall)
+            return (need.requirements + firewall).map { (service: need.service.name, need: $0) }
+        }
         let unknown = needs.filter(\.surveys.isEmpty).map {
             SystemLack(of: $0.service.name, "no node has a record", remedy: "prepare the system by hand")
         }

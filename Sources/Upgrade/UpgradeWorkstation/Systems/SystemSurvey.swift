@@ -48,7 +48,7 @@ struct SystemSurvey: Codable, Sendable {
     /// Something that no sound system can lack. Scripts/new_survey.py looks for it.
     struct Requirement: Codable, Sendable {
         enum Kind: String, Codable, Sendable {
-            case user, group, members, file, input, host, passwords, secret, storage, agent
+            case user, group, members, file, input, host, passwords, secret, storage, agent, firewall
         }
 
         var kind: Kind
@@ -70,6 +70,7 @@ struct SystemSurvey: Codable, Sendable {
             if [.user, .group].contains(kind), names?.contains(where: NodeNeeds.isStandard) == true {
                 return "give these files another owner on the old side, if the service needs them"
             }
+            if kind == .firewall { return "enable firewalld or ufw, and run prepare.sh again" }
             return [.secret, .storage].contains(kind)
                 ? "compare it with the record's files.tar" : "run a fresh copy of prepare.sh, or fix that by hand"
         }

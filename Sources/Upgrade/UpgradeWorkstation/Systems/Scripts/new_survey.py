@@ -11,6 +11,7 @@ import shlex
 import socket
 from typing import Any, Dict, List
 
+import new_firewall
 from new_files import Ledger, fingerprint
 from node_text import PASSWORD_FILE_LIMIT, answer, expanded, mentions, read, secrets_in, tokens
 from path_kinds import ancestors
@@ -96,6 +97,12 @@ def agent(question: Question) -> List[str]:
     return ["the fence agent %s is missing or not executable" % question["subject"]]
 
 
+def firewall(question: Question) -> List[str]:
+    if new_firewall.is_active():
+        return []
+    return ["no firewall is active, so everybody could reach %s, unlike on the old system" % question["subject"]]
+
+
 def passwords(question: Question) -> List[str]:
     lacks = []
     path = question["subject"]
@@ -167,6 +174,7 @@ KINDS = {
     "members": members,
     "host": host,
     "agent": agent,
+    "firewall": firewall,
     "passwords": passwords,
     "secret": secret,
     "storage": storage,
