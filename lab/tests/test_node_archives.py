@@ -282,12 +282,15 @@ class NodeArchives(WithPython3):
         os.utime(self.root / "opt/restored", (1, 1))
         boot = "disk var; disk home; disk spare; chroot . mount -n /dev/var /var; chroot . mount -n /dev/home /data; "
         boot += "echo -n entry > var/lib/ledger; echo later >> data/ann/letter"
-        archive = self.archive("age=60", boot=boot)
+        everything = self.archive("age=60", boot=boot)
+        self.assertIn(b"data/ann/letter", everything.files())
+        self.assertEqual(list(everything.gaps), ["/gone"])
+        archive = self.archive("age=60", "volumes=system", boot=boot)
         self.assertEqual((archive.gaps, archive.summary["isSupplement"]), ({}, False))
         self.assertEqual(set(archive.files()), {b"etc/fstab", b"opt/restored", b"var/lib/keep", b"var/lib/ledger"})
         self.assertEqual(archive.content(b"var/lib/ledger"), b"entry")
         # No tool can date a change back, so the snapshot is dated forward instead.
-        self.assertEqual(self.archive("age=-3600", boot=boot).files(), {})
+        self.assertEqual(self.archive("age=-3600", "volumes=system", boot=boot).files(), {})
 
     def test_shared_storage_is_not_read_under_any_of_its_names(self):
         self.disk("shop-data", {"table": b"shared"})

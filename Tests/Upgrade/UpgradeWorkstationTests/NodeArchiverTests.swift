@@ -45,6 +45,14 @@ import UpgradeDriver
         try? ClusterTool.output(of: "tar", ["-xOf", archive.path, ".\(path)"], timeout: .seconds(120))
     }
 
+    @Test func onlyThePackagesOwnHookIsKnownToSpareOtherDisks() throws {
+        try folder.write("lvm.sh", EmbeddedFiles.lvm_sh)
+        try folder.write("restore-system", EmbeddedFiles.restore_system_sh)
+        #expect(ShippedHooks.restoresOnlySystem(in: folder.path))
+        try folder.write("restore-system", EmbeddedFiles.restore_system_sh + "restore_data\n")
+        #expect(!ShippedHooks.restoresOnlySystem(in: folder.path))
+    }
+
     @Test func anArchiveIsPrivateAndNoLaterOneReplacesIt() throws {
         let system = try MockSystem("put /opt/ledger first; put /srv/shared/table x; put /boot.sh 'echo Welcome'")
         let archiver = archiver(for: system)

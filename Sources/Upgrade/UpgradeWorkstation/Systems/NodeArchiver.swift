@@ -27,6 +27,8 @@ struct NodeArchiver: NodeArchives {
     let path: String
     let shared: ExcludedStorage
     let access: (_ node: String) -> SystemRecorder.Access
+    /// Whether the hook `restore-system` is known to leave the other disks alone.
+    var readsOnlySystem = false
     var silenceLimit = Interval.seconds(Int64(SystemRecorder.seconds))
     /// The bytes that stay free, because the journal needs room too.
     var reserve = 128 << 20
@@ -101,6 +103,7 @@ struct NodeArchiver: NodeArchives {
         var arguments = shared.arguments(for: subject.system) + (base.map { ["base=\($0.summary.mark)"] } ?? [])
         // The node's clock may differ from this host's.
         if let since = subject.changedSince { arguments.append("age=\(max(0, time(nil) - since))") }
+        if readsOnlySystem { arguments.append("volumes=system") }
         let summary = try receive(from: subject.node, arguments, into: "\(draft).tar", progress: progress)
         guard base != nil || !summary.isSupplement, try list("\(draft).tar", into: "\(draft).txt") >= summary.entries
         else { throw DriverFinding(.stepFailed, "the archive lacks files that the node has selected") }

@@ -24,6 +24,13 @@ enum ShippedHooks {
         own.contains(.upgradeSystem) ? [] : Hook.allCases.filter { files[$0.rawValue] != nil && !own.contains($0) }
     }
 
+    /// Only the package's unchanged hook `restore-system` is known to leave every other disk alone.
+    static func restoresOnlySystem(in directory: String?) -> Bool {
+        guard let directory else { return false }
+        return [Hook.restoreSystem.rawValue: EmbeddedFiles.restore_system_sh, "lvm.sh": EmbeddedFiles.lvm_sh]
+            .allSatisfy { (try? SmallFile.read("\(directory)/\($0.key)")) == Array($0.value.utf8) }
+    }
+
     /// The plan keeps its own copy, so that a later release of Ringbridge resumes it with the same hooks.
     static func install(in directory: PlanDirectory) throws {
         for (name, text) in files {

@@ -235,7 +235,7 @@ package final class Workstation: UpgradeSite {
     package func nodeArchives() throws -> (any NodeArchives)? { try archiver() }
 
     func archiver() throws -> NodeArchiver {
-        // Under Pacemaker, only the system's own volumes are read.
+        // Under Pacemaker, the node has left the cluster, and so has no shared storage mounted.
         var shared = ExcludedStorage()
         if let cman {
             let text = try directory.content(of: cman.clusterConf)
@@ -244,7 +244,11 @@ package final class Workstation: UpgradeSite {
                 document: ClusterConfDocument(bytes: text, file: cman.clusterConf.name)
             )
         }
-        return NodeArchiver(plan: hookRunner.plan.id, in: directory.path, shared: shared, access: access(to:))
+        let plan = hookRunner.plan
+        var archiver = NodeArchiver(plan: plan.id, in: directory.path, shared: shared, access: access(to:))
+        archiver.readsOnlySystem =
+            cman == nil && ShippedHooks.restoresOnlySystem(in: plan.directory(of: .restoreSystem))
+        return archiver
     }
 
     private func access(to name: String) -> SystemRecorder.Access {

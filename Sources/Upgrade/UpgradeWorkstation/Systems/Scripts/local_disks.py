@@ -173,7 +173,7 @@ class LocalDisks:
 
     def keep_only_system(self):
         # type: () -> None
-        """Forgets the disks that the restoration of a snapshot leaves alone."""
+        """Forgets the disks that the package's hook restore-system leaves alone."""
         kept = {"/": 1}
         for directory in SYSTEM:
             path = os.path.realpath(directory)

@@ -277,11 +277,10 @@ class Packer:
 def archive(disks, base, age):
     # type: (LocalDisks, str, str) -> dict[str, object]
     """`base` is the mark of an earlier archive. On the same boot and disks, only what has changed since is packed.
-    With an `age`, only the system's volumes are read, and only what has changed within so many seconds is packed."""
+    With an `age`, only what has changed within so many seconds is packed."""
     start = int(time.time()) - TIME_GRAIN
     oldest = -(2**63)
     if age:
-        disks.keep_only_system()
         oldest = start - int(age) - CLOCK_MARGIN
     tops = disks.points + disks.mount_unmounted() + (not age and disks.uncover() or [])
     sources = [disks.mounts[point].source for point in disks.points[1:]] + [each.source for each in disks.unmounted]
@@ -343,6 +342,8 @@ def main(arguments):
     say("\nringbridge-stream")
     disks = LocalDisks(request)
     disks.release()
+    if request.get("volumes") == ["system"]:
+        disks.keep_only_system()
     try:
         summary = archive(disks, request.get("base", [""])[0], request.get("age", [""])[0])
     finally:

@@ -1,0 +1,1 @@
+../../../../packaging/hooks/apt/restore-system
