@@ -75,6 +75,8 @@ public struct BridgeSettings: Sendable {
     public var legacyAllowsUnsafeSizes = false
     /// Whether the bridge starts although both sides can have quorum without it.
     package var allowsSplitBrain = false
+    /// The administrator's statement that no member of the ring uses CKPT.
+    package var ringLacksCheckpoints = false
     /// Whether the bridge adds and removes addresses itself.
     public var manageAddresses: Bool
     /// A program that manages the addresses instead. It is called with `acquire|release ADDRESS INTERFACE`.

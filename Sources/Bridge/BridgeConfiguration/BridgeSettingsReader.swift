@@ -32,6 +32,7 @@ struct BridgeSettingsReader {
         let totem = try root.requiredSection("totem")
         try totem.allowOnly([
             "corosyncConf", "clusterConf", "interface", "dialect", "addresses", "secondInterface", "secondAddresses",
+            "withoutCheckpoints",
         ])
 
         let clusterPath = try legacy.requiredFile("clusterConf", from: directory)
@@ -84,6 +85,7 @@ struct BridgeSettingsReader {
         result.legacyObeysStrangers = try legacy.flag("obeyStrangers") ?? false
         result.legacyAllowsUnsafeSizes = try legacy.flag("allowUnsafeSizes") ?? false
         result.allowsSplitBrain = try root.flag("allowSplitBrain") ?? false
+        result.ringLacksCheckpoints = try totem.flag("withoutCheckpoints") ?? false
         let views = UpgradeCautions.viewSize(of: result)
         if views.severity == .critical { warnings.append(UpgradeCautions.warning(views)) }
         result.legacyInterface = try legacy.text("interface")

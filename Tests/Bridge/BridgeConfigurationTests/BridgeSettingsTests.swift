@@ -147,6 +147,10 @@ import WireFormat
         // cman encrypts with the cluster's name.
         #expect(settings.totemSecurity?.scheme.needsKey == true)
         #expect(settings.warnings.allSatisfy { !"\($0)".contains("cannot join such a cluster") })
+        #expect(throws: ConfigurationError.self) { try settings.refuseThreatToCheckpoints() }
+        let stated = yaml.replacing("dialect:", with: "withoutCheckpoints: true, dialect:")
+        try Self.read(yaml: stated, clusterConf: conf).refuseThreatToCheckpoints()
+        try Self.read().refuseThreatToCheckpoints()
     }
 
     @Test(arguments: [

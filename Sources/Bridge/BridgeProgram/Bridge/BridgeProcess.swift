@@ -98,7 +98,10 @@ public struct BridgeProcess: LoopParticipant {
         let loop = try EventLoop(handlingSignals: true)
         var process = try BridgeProcess(settings, registry: loop.registry, logger: logger)
         // `upgrade plan` has checked that. To refuse a bridge that is restarting would itself cause the split brain.
-        if !options.isDriven, !process.machine.engine.isResuming { try settings.refuseSplitBrain() }
+        if !options.isDriven, !process.machine.engine.isResuming {
+            try settings.refuseSplitBrain()
+            try settings.refuseThreatToCheckpoints()
+        }
         process.isDriven = options.isDriven
         // No real-time priority on the loopback interface, where the members share this host's CPUs, or if
         // corosync.conf disables it.
