@@ -196,6 +196,10 @@ private final class SortedDatabase {
         }
         let outcome = try admin.apply()
         #expect(outcome.commands?.map(\.node) == ["node1"] && admin.cluster.serviceNode == "node2", "\(outcome.text)")
+        let primary = admin.cluster.nodes[1].active
+        admin.cluster.nodes[1].active = []
+        #expect(admin.cluster.serviceNode == nil)
+        admin.cluster.nodes[1].active = primary
         admin.cluster.interceptor = usual
         #expect(try admin.apply().commands?.first?.command.contains("REINDEX") == true)
     }

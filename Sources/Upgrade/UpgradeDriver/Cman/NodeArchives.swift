@@ -22,7 +22,7 @@ package struct NodeArchive: Codable, Sendable {
         package var system: System
         /// The visit that erases it.
         package var visit: Int
-        /// Limits it to the system's own volumes, and to what has changed there since then, in seconds since 1970.
+        /// Limits it to what has changed since then, in seconds since 1970.
         package var changedSince: Int?
 
         package init(node: String, system: System, visit: Int) {

@@ -53,7 +53,7 @@ struct CollationChecks {
         // Since the last report, a closed database may have been rebuilt in another order, and opened.
         guard var state = record.services[service.name], holder != nil || state.closures.isEmpty else {
             guard case .failure(let cause) = answer else { return [] }
-            return nodes.map { unknown("which order the indexes of \(service.name) have", on: $0, cause) }
+            return nodes.map { service.unknown("which order the indexes of \(service.name) have", on: $0, cause) }
         }
         guard !state.report.databases.isEmpty else {
             try site.store(record)
@@ -64,7 +64,7 @@ struct CollationChecks {
         let query = NodeQuery.readCollations(CollationQuery(comparing: state.report))
         for answer in site.ask(query, on: nodes.filter { $0 != holder }, for: \.asCollations) {
             switch answer.result {
-            case .failure(let cause): findings.append(unknown("how it sorts text", on: answer.node, cause))
+            case .failure(let cause): findings.append(service.unknown("how it sorts text", on: answer.node, cause))
             case .success(let report) where report.missingCollations.isEmpty: reports.append((answer.node, report))
             case .success(let report):
                 let text = "lacks \(Phrase.list(report.missingCollations)), which \(service.name) needs: install that"
@@ -75,7 +75,7 @@ struct CollationChecks {
         for database in state.report.databases {
             let others = reports.filter { !state.report.differences(from: $0.report, in: database).isEmpty }
             let closure = DatabaseClosure(database, of: service)
-            let isWaived = others.allSatisfy { evaluation.options.accepted.covers(waiver(on: $0.node)) }
+            let isWaived = others.allSatisfy { evaluation.options.accepted.covers(service.waiver(on: $0.node)) }
             if let holder, !isWaived, let loophole = closure.loophole {
                 let doubt = DriverFinding(.resource, node: holder, "\(loophole.summary): \(loophole.remedy)").final
                 findings.append(doubt.offering(closure.waiver, ", and pass"))
@@ -99,28 +99,8 @@ struct CollationChecks {
         }
         record.services[service.name] = state
         try site.store(record)
-        return findings + sessions(in: Set(state.closures.keys), onReplicasAmong: nodes.filter { $0 != holder })
-    }
-
-    /// A replica admits clients until it has replayed the closure, and their sessions outlive its promotion.
-    private func sessions(in closed: Set<String>, onReplicasAmong nodes: [String]) -> [DriverFinding] {
-        let running = (snapshot.instances ?? []).filter { $0.resource == service.name && $0.isRunning }.map(\.node)
-        let replicas = nodes.filter(running.contains)
-        guard !closed.isEmpty, !replicas.isEmpty else { return [] }
-        let answers = site.ask(.readCollations(CollationQuery(about: service)), on: replicas, for: \.asCollations)
-        return answers.flatMap { answer -> [DriverFinding] in
-            switch answer.result {
-            case .failure(let cause): return [unknown("whether its replica has sessions", on: answer.node, cause)]
-            case .success(let report):
-                return report.databases.filter { closed.contains($0.id) && $0.sessions > 0 }.map { database in
-                    let text = "its replica of \(database.name) has sessions, which could write after a promotion"
-                    var finding = DriverFinding(.manualStep, node: answer.node, text).final
-                    finding.command = DatabaseClosure(database, of: service).evictingCommand
-                    finding.waiver = waiver(on: answer.node)
-                    return finding
-                }
-            }
-        }
+        let sessions = ReplicaSessions(service: service, snapshot: snapshot, site: site)
+        return findings + sessions.findings(in: Set(state.closures.keys), on: nodes.filter { $0 != holder })
     }
 
     private func askHolder() -> Result<CollationReport, DriverFinding> {
@@ -146,7 +126,7 @@ struct CollationChecks {
             + "on nodes with one order, and you have rebuilt the indexes there. To avoid that, roll back"
         var finding = DriverFinding(.manualStep, node: holder, text).final
         finding.command = command
-        finding.waiver = waiver(on: node)
+        finding.waiver = service.waiver(on: node)
         return finding
     }
 
@@ -157,7 +137,7 @@ struct CollationChecks {
             + "\(closure.wayIn), remove them, and run the command again"
         var finding = DriverFinding(.manualStep, node: holder, text)
         finding.command = closure.rebuildingCommand(reopeningWith: limit ?? -1)
-        finding.waiver = waiver(on: holder)
+        finding.waiver = service.waiver(on: holder)
         return finding.final
     }
 
@@ -166,17 +146,19 @@ struct CollationChecks {
         site.report(DriverEvent(event: .notice, time: site.now, node: holder, text: text))
     }
 
-    private func unknown(_ subject: String, on node: String, _ cause: DriverFinding) -> DriverFinding {
+    private func refusal(_ text: String, on node: String, _ lead: String) -> DriverFinding {
+        DriverFinding(.resource, node: node, text).final.offering(service.waiver(on: node), lead)
+    }
+}
+
+extension PostgresService {
+    func waiver(on node: String) -> Waiver { Waiver(.collation, of: "\(name)@\(node)") }
+
+    func unknown(_ subject: String, on node: String, _ cause: DriverFinding) -> DriverFinding {
         let text = "not checked: \(subject) (\(cause.node == node ? cause.text : cause.sentence))"
         return DriverFinding(Problem(.unknown, text), node: node).lasting(HandoverChecks.lag)
             .offering(waiver(on: node), "; fix that, or keep the clients out until you have run REINDEX, and pass")
     }
-
-    private func refusal(_ text: String, on node: String, _ lead: String) -> DriverFinding {
-        DriverFinding(.resource, node: node, text).final.offering(waiver(on: node), lead)
-    }
-
-    private func waiver(on node: String) -> Waiver { Waiver(.collation, of: "\(service.name)@\(node)") }
 }
 
 extension Check {

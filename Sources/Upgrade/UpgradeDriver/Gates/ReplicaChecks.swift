@@ -29,6 +29,7 @@ extension GateEvaluation {
     private func finding(onBanOf copy: ReturningCopy, in service: ReplicatedService?) -> DriverFinding? {
         var state = "\(copy.resource) on \(copy.node) cannot be promoted yet"
         let proof = CopyProof(copy: copy, snapshot: snapshot, site: site, options: options)
+        if snapshot.transition == nil, let session = proof.openSessions.first { return session }
         switch snapshot.transition == nil ? service.flatMap(proof.objection) : nil {
         case .switchover: return proof.request(because: "the end of its ban may move the primary there")
         case .hookFails(let text) where gate.name == .retreat: return proof.request(because: text)

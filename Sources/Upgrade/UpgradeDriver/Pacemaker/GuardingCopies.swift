@@ -24,7 +24,9 @@ extension PacemakerMethod {
         func make(_ change: NodeChange) -> Bool { site.make(change, on: [cibNode]).isEmpty }
         for copy in copies {
             guard let service = plan.service(of: copy) else { continue }
-            guard plan.accepts(copy.waiver(of: .primaryRuns)) || isInSync(copy, on: snapshot) else {
+            // In this order: a replica that has replayed the closure of a database admits no further session.
+            var isFit: Bool { isInSync(copy, on: snapshot) && proof(of: copy, on: snapshot).openSessions.isEmpty }
+            guard plan.accepts(copy.waiver(of: .primaryRuns)) || isFit else {
                 renewBan(of: copy, on: snapshot, through: cibNode)
                 continue
             }
