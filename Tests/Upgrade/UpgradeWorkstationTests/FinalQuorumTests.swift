@@ -29,9 +29,9 @@ import UpgradeDriver
         (3, "expected_votes: 1", true), (4, "expected_votes: 3", true), (3, "expected_votes: 2", false),
         (3, "", false), (2, "two_node: 1\nexpected_votes: 1", false),
     ])
-    func tooFewExpectedVotesGetAWarning(nodes: Int, settings: String, warns: Bool) throws {
+    func tooFewExpectedVotesAreRefused(nodes: Int, settings: String, isRefused: Bool) throws {
         let ring = try CorosyncConf(text: text(votes: Array(repeating: 1, count: nodes), settings), file: "")
-        #expect(ring.findingsOnExpectedVotes(isKept: true).count == (warns ? 1 : 0))
+        #expect(ring.findingsOnExpectedVotes(isKept: true).map(\.severity) == (isRefused ? [.critical] : []))
         #expect(ring.findingsOnExpectedVotes(isKept: false).isEmpty)
     }
 

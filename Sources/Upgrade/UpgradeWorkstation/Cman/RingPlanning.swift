@@ -97,7 +97,7 @@ extension CorosyncConf {
         let summary =
             "expected_votes stays \(expectedVotes), although the nodes have \(total) votes, "
             + "which permits a split brain when they start without each other"
-        let remedy = "remove it from the corosync.conf of `ringbridge convert`, and pass that with --converted"
-        return [.warn(summary, remedy: remedy, about: "quorum")]
+        let remedy = "remove it from the corosync.conf that you pass with --converted"
+        return [.fail(summary, remedy: remedy, about: "quorum")]
     }
 }
