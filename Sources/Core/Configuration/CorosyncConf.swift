@@ -149,6 +149,10 @@ public struct CorosyncConf: Sendable, Hashable {
         if generation == .corosync3 { refusals += Self.overlongLines(in: text, file: file) }
     }
 
+    package var pacemakerPlugIn: CorosyncSection? {
+        root.sections.first { $0.name == "service" && $0.value("name")?.value == "pacemaker" }
+    }
+
     /// The defaults of `generation`, without nodes.
     init(generation: TotemGeneration, transport: Transport, place: ConfigurationPlace) {
         self.generation = generation

@@ -40,13 +40,19 @@ extension CorosyncConfReader {
                 for: .everyMember
             )
         }
-        guard generation == .corosync3 else { return }
+        guard generation >= .corosync2 else { return }
+        checkLines()
+        checkTimers()
+        guard generation == .corosync3 else { return checkAsCorosync2() }
         require(totem.value("transport"), oneOf: ["knet", "udpu", "udp"])
         require(totem.value("link_mode"), oneOf: ["passive", "active", "rr"])
-        checkLines()
         checkEncryption()
         checkLinks()
-        checkTimers()
+    }
+
+    /// A number of the totem section, unless it is 0, which selects the default.
+    func given(_ key: String) -> Int64? {
+        totem.value(key).flatMap { UInt32($0.value) }.flatMap { $0 == 0 ? nil : Int64($0) }
     }
 
     /// totemconfig.c:542@cs3, totem_get_crypto.
@@ -77,18 +83,26 @@ extension CorosyncConfReader {
     private mutating func checkTimers() {
         let totem = totem
         func number(_ key: String) -> Int64? { totem.value(key).flatMap { UInt32($0.value) }.map { Int64($0) } }
-        func given(_ key: String) -> Int64? { number(key).flatMap { $0 == 0 ? nil : $0 } }
+        let isCorosync2 = generation == .corosync2
         let members = Int64(conf.nodeSections.count { $0.value("ring0_addr") != nil })
-        let token = (given("token") ?? 3000) + max(0, members - 2) * (number("token_coefficient") ?? 650)
+        let base = given("token") ?? (isCorosync2 ? 1000 : 3000)
+        let token = base + max(0, members - 2) * (number("token_coefficient") ?? 650)
         let attempts = Double(given("token_retransmits_before_loss_const") ?? 4) + 0.2
         let retransmit = given("token_retransmit") ?? Int64(Double(token) / attempts)
         let join = given("join") ?? 50
         let consensus = given("consensus") ?? Int64(Float(1.2 * Double(token)))
+        // totemconfig.c:304@ne has no lower limit of its own for the hold, and so a short retransmit time breaks it.
+        let derivedHold = isCorosync2 && retransmit >= Self.leastTimeout ? Int64(Double(retransmit) * 0.8 - 10) : nil
+        let leastHold = isCorosync2 ? Self.leastTimeout : Self.leastHold
+        let plain =
+            ["join", "merge", "downcheck", "max_network_delay"]
+            + (isCorosync2 ? ["rrp_problem_count_timeout", "rrp_token_expired_timeout"] : [])
         let timers: [(key: String, value: Int64?, least: Int64)] =
             [
                 ("token", token, Self.leastTimeout), ("token_retransmit", retransmit, Self.leastTimeout),
-                ("hold", given("hold"), Self.leastHold), ("consensus", consensus, max(join, Self.leastTimeout)),
-            ] + ["join", "merge", "downcheck", "max_network_delay"].map { ($0, given($0), Self.leastTimeout) }
+                ("hold", given("hold") ?? derivedHold, leastHold),
+                ("consensus", consensus, max(join, Self.leastTimeout)),
+            ] + plain.map { ($0, given($0), Self.leastTimeout) }
         for (key, value, least) in timers {
             guard let value, value < least else { continue }
             let isDerived = given(key) == nil
@@ -98,7 +112,7 @@ extension CorosyncConfReader {
                 "\(isDerived ? "raise token, or " : "")set \(key) to at least \(least)"
             )
         }
-        if let entry = totem.value("token_warning"), number("token_warning") ?? 0 > 100 {
+        if !isCorosync2, let entry = totem.value("token_warning"), number("token_warning") ?? 0 > 100 {
             refuse(entry.place, entry.line, "write a percentage from 0 to 100")
         }
     }

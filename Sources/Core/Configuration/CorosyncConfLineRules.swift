@@ -1,7 +1,8 @@
 import Reporting
+import TotemWire
 
-/// The single lines with which corosync 3 does not start. Its parser refuses one even if a later line overrides it
-/// (coroparse.c:581@cs3, main_config_parser_cb).
+/// The single lines with which corosync does not start. Its parser refuses one even if a later line overrides it
+/// (coroparse.c:581@cs3 and coroparse.c:494@ne, main_config_parser_cb).
 extension CorosyncConfReader {
     private static let unsigned = 0...Int64(UInt32.max)
     private static let byte = 0...Int64(UInt8.max)
@@ -40,11 +41,25 @@ extension CorosyncConfReader {
         return ranges
     }()
 
+    private static let rangesOfCorosync2 = ranges.filter {
+        !$0.key.contains("knet_") && !["totem.token_warning", "totem.interface.linknumber"].contains($0.key)
+    }.merging(["totem.interface.ringnumber": byte]) { $1 }
+
+    private static let choicesOfCorosync2: [String: (values: [String], reach: Reach)] = [
+        "totem.crypto_type": (["nss", "aes256", "aes192", "aes128", "3des"], .daemon),
+        "totem.crypto_cipher": (["none", "aes256", "aes192", "aes128", "3des"], .daemon),
+        "totem.crypto_hash": (hashes, .daemon),
+        "totem.ip_version": (["ipv4", "ipv6"], .daemon),
+        "qb.ipc_type": (["native", "shm", "socket"], .daemon),
+    ]
+
+    private static let hashes = ["none", "md5", "sha1", "sha256", "sha384", "sha512"]
+
     /// By path. A build of libknet can lack some of the models.
     private static let choices: [String: (values: [String], reach: Reach)] = [
         "totem.crypto_model": (["nss", "openssl", "gcrypt"], .daemon),
         "totem.crypto_cipher": (["none", "aes256", "aes192", "aes128"], .daemon),
-        "totem.crypto_hash": (["none", "md5", "sha1", "sha256", "sha384", "sha512"], .daemon),
+        "totem.crypto_hash": (hashes, .daemon),
         "totem.knet_compression_model": (["zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd"], .daemon),
         "totem.ip_version": (["ipv4", "ipv6", "ipv4-6", "ipv6-4"], .everyMember),
         "system.qb_ipc_type": (["native", "shm", "socket"], .everyMember),
@@ -66,7 +81,9 @@ extension CorosyncConfReader {
     mutating func checkLines() {
         checkLines(of: conf.root, path: "")
         // main.c:1476@cs3, which `corosync -t` does not reach.
-        if let entry = conf["system.priority"], !["max", "min", ""].contains(entry.value), Int32(entry.value) == nil {
+        if generation == .corosync3, let entry = conf["system.priority"], !["max", "min", ""].contains(entry.value),
+            Int32(entry.value) == nil
+        {
             refuse(entry.place, "\(entry.line)\(entry.hint())", "write max, min or a nice value")
         }
         guard let logging = root.section("logging") else { return }
@@ -74,7 +91,7 @@ extension CorosyncConfReader {
         // logconfig.c:134@cs3 and logconfig.c:255@cs3.
         for section in [logging] + own where section.name == "logging" || section.value("subsys") == nil {
             for key in ["fileline", "function_name", "blackbox"] { require(section.value(key), oneOf: ["on", "off"]) }
-            require(section.value("timestamp"), oneOf: ["on", "off", "hires"])
+            require(section.value("timestamp"), oneOf: ["on", "off"] + (generation == .corosync3 ? ["hires"] : []))
         }
         for section in [logging] + own + logging.sections.filter({ $0.name == "logger_subsys" }) {
             checkLogger(section)
@@ -82,21 +99,24 @@ extension CorosyncConfReader {
     }
 
     private mutating func checkLines(of section: CorosyncSection, path: String) {
+        let isCorosync3 = generation == .corosync3
+        let ranges = isCorosync3 ? Self.ranges : Self.rangesOfCorosync2
+        let choices = isCorosync3 ? Self.choices : Self.choicesOfCorosync2
         for entry in section.entries {
             let name = path.isEmpty ? entry.key : "\(path).\(entry.key)"
             // The key is not quoted, because it can be a part of a secret (icmap.c:270@cs3).
-            if !name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-/:".contains($0)) }) {
+            if isCorosync3, !name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-/:".contains($0)) }) {
                 let remedy = "use only letters, digits and underscores in keys and in the names of sections"
                 refuse(entry.place, "the key in this line", remedy)
             } else if let keys = Self.closedSections[path], !keys.contains(entry.key) {
                 refuse(entry.place, "this line in section \(path)", "keep only \(Phrase.list(keys)) there")
-            } else if let range = Self.ranges[name], Int64(entry.value).map(range.contains) != true {
+            } else if let range = ranges[name], Int64(entry.value).map(range.contains) != true {
                 let remedy = "write a whole number from \(range.lowerBound) to \(range.upperBound)"
                 refuse(entry.place, "\(entry.line)\(entry.hint())", remedy)
-            } else if name == "totem.knet_compression_model", entry.value == "none" {
+            } else if isCorosync3, name == "totem.knet_compression_model", entry.value == "none" {
                 // It is the default, but libknet does not list it as a model.
                 refuse(entry.place, entry.line, "remove the line, which leaves compression off")
-            } else if let choice = Self.choices[name], !Self.isOfLibknet(entry) {
+            } else if let choice = choices[name], !isCorosync3 || !entry.isCounterCipher {
                 require(entry, oneOf: choice.values, for: conf[name] == entry ? choice.reach : .daemon)
             }
         }
@@ -106,11 +126,6 @@ extension CorosyncConfReader {
         for inner in section.sections {
             checkLines(of: inner, path: path.isEmpty ? inner.name : "\(path).\(inner.name)")
         }
-    }
-
-    /// Since 3.2, corosync accepts every cipher that libknet lists, which includes its counter modes.
-    private static func isOfLibknet(_ entry: Entry) -> Bool {
-        entry.key == "crypto_cipher" && entry.value.hasPrefix("aes") && entry.value.hasSuffix("-ctr")
     }
 
     /// logconfig.c:354@cs3, corosync_main_config_set.
@@ -127,7 +142,19 @@ extension CorosyncConfReader {
     }
 }
 
+extension CorosyncSection.Entry {
+    fileprivate var isCounterCipher: Bool {
+        key == "crypto_cipher" && value.hasPrefix("aes") && value.hasSuffix("-ctr")
+    }
+}
+
 extension CorosyncConf {
+    /// Since 3.2, corosync accepts every cipher that libknet lists, which includes its counter modes. So the file alone
+    /// does not show whether it starts with this line.
+    package var counterCipher: CorosyncSection.Entry? {
+        generation == .corosync3 ? self["totem.crypto_cipher"].flatMap { $0.isCounterCipher ? $0 : nil } : nil
+    }
+
     /// The longest line that corosync 3 reads, in bytes (coroparse.c:299@cs3).
     package static let lineLimit = 510
 

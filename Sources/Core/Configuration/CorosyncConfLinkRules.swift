@@ -1,11 +1,13 @@
+import Glibc
 import KnetNode
 import Reporting
+import TotemWire
 import WireFormat
 
 /// The nodes and links with which corosync 3 does not start, on at least one of the nodes.
 extension CorosyncConfReader {
     /// A link that corosync configures, with the effective lines of its `interface` sections.
-    private struct Link {
+    struct Link {
         var number: Int
         var settings: CorosyncSection
         var addresses: [Entry] = []
@@ -48,10 +50,11 @@ extension CorosyncConfReader {
     }
 
     /// By number.
-    private var configuredLinks: [Link] {
+    var configuredLinks: [Link] {
         var links: [Int: Link] = [:]
         for section in totem.sections where section.name == "interface" {
-            let number = section.value("linknumber").flatMap { Int($0.value) } ?? 0
+            let number =
+                section.value(generation == .corosync3 ? "linknumber" : "ringnumber").flatMap { Int($0.value) } ?? 0
             let members = section.sections.filter { $0.name == "member" }.flatMap(\.entries)
             links[number, default: Link(number: number, settings: section)].settings.entries +=
                 section.entries + members
@@ -65,13 +68,13 @@ extension CorosyncConfReader {
                 links[number, default: unset].addresses.append(entry)
             }
         }
-        let keys: Set<String> = conf.transport == .udp ? ["bindnetaddr"] : Self.linkKeys
+        let keys: Set<String> = conf.transport == .udp || generation < .corosync3 ? ["bindnetaddr"] : Self.linkKeys
         return links.values.filter { !$0.addresses.isEmpty || $0.settings.entries.contains { keys.contains($0.key) } }
             .sorted { $0.number < $1.number }
     }
 
     /// totemconfig.c:1411@cs3, and totemconfig.c:1020@cs3, check_for_duplicate_nodeids.
-    private mutating func checkNodeIDs() {
+    mutating func checkNodeIDs() {
         var seen: Set<UInt32> = []
         for node in conf.nodeSections {
             let given = node.value("nodeid").flatMap { UInt32($0.value) }.flatMap { $0 == 0 ? nil : $0 }
@@ -94,19 +97,16 @@ extension CorosyncConfReader {
             refuse(node.place, "a node that lacks \(link.key), which other nodes have", "give all the same links")
         }
         for entry in link.addresses { checkAddress(entry, for: isOverKnet ? .daemon : .everyMember) }
-        let literal = link.addresses.compactMap { entry in IPAddress(entry.value).map { (entry, $0.family) } }
+        let literal = link.addresses.compactMap { entry in entry.literalFamily.map { (entry, $0) } }
         if let other = literal.first(where: { $0.1 != literal[0].1 }) {
             refuse(other.0.place, "both IPv4 and IPv6 on link \(link.number)", "use one of them for all nodes")
         }
     }
 
     /// Whether a host name resolves depends on the node, and is not judged.
-    private mutating func checkAddress(_ entry: Entry, for reach: Reach) {
-        guard let address = IPAddress(entry.value) else {
-            let parts = entry.value.split(separator: ".", omittingEmptySubsequences: false)
-            let isMistyped =
-                parts.allSatisfy { $0.allSatisfy(\.isNumber) }
-                && (parts.count > 4 || parts.contains("") || parts.count == 4 && parts.contains { UInt8($0) == nil })
+    mutating func checkAddress(_ entry: Entry, for reach: Reach) {
+        guard let family = entry.literalFamily else {
+            let isMistyped = entry.value.allSatisfy { $0.isNumber || $0 == "." }
             if isMistyped || !entry.value.allSatisfy({ $0.isLetter || $0.isNumber || "._-:%".contains($0) }) {
                 refuse(entry.place, "\(entry.line)\(entry.hint())", "write only an address or a host name")
             }
@@ -114,8 +114,8 @@ extension CorosyncConfReader {
         }
         // With udp the default is IPv4 only (totemconfig.c:915@cs3, totem_config_get_ip_version).
         let order = conf.addressOrder
-        guard !order.allows(address.family) else { return }
-        let origin = totem.value("ip_version") == nil ? ", the default for udp" : ""
+        guard !order.allows(family) else { return }
+        let origin = totem.value("ip_version") == nil ? ", the default here" : ""
         refuse(
             entry.place,
             "\(entry.line) and ip_version: \(order.rawValue)\(origin)",
@@ -128,14 +128,23 @@ extension CorosyncConfReader {
     private mutating func checkSettings(of link: Link) {
         let settings = link.settings
         require(settings.value("knet_transport"), oneOf: ["udp", "sctp"])
-        if conf.transport != .udp, let entry = settings.value("ttl"), Int(entry.value) != 1 {
-            let setting = "\(entry.line) and transport \(conf.transport.rawValue)"
-            refuse(entry.place, setting, "remove ttl, which is for multicast", for: isOverKnet ? .daemon : .everyMember)
-        }
+        checkTTL(of: link)
         // Priority 0 becomes the default, which is 1 (totemconfig.c:1256@cs3).
         if !isOverKnet, let entry = settings.value("knet_link_priority"), Int(entry.value) ?? 0 > 1 {
             refuse(entry.place, "\(entry.line) unless the transport is knet", "remove it", for: .everyMember)
         }
+        checkGroup(of: link)
+    }
+
+    mutating func checkTTL(of link: Link) {
+        guard conf.transport != .udp, let entry = link.settings.value("ttl"), Int(entry.value) != 1 else { return }
+        let setting = "\(entry.line) and transport \(conf.transport.rawValue)"
+        let isFatal = !isOverKnet && generation == .corosync3
+        refuse(entry.place, setting, "remove ttl, which is for multicast", for: isFatal ? .everyMember : .daemon)
+    }
+
+    mutating func checkGroup(of link: Link) {
+        let settings = link.settings
         guard let entry = settings.value("mcastaddr") else { return }
         checkAddress(entry, for: .daemon)
         guard conf.transport == .udp, settings.value("broadcast")?.value != "yes", let group = IPAddress(entry.value)
@@ -145,5 +154,14 @@ extension CorosyncConfReader {
         } else if group.family == .ipv4, !group.isMulticast {
             refuse(entry.place, "\(entry.line), which is not a multicast address", "write one such as 239.192.1.1")
         }
+    }
+}
+
+extension CorosyncSection.Entry {
+    /// Nil for a host name. The resolver also takes short forms such as `10.1` for an IPv4 address.
+    fileprivate var literalFamily: IPAddress.Family? {
+        if let address = IPAddress(value) { return address.family }
+        var address = in_addr()
+        return !value.contains(where: \.isWhitespace) && inet_aton(value, &address) != 0 ? .ipv4 : nil
     }
 }

@@ -59,6 +59,8 @@ public struct NodeConfiguration: Sendable {
         public var usesYKD = false
         /// Whether the quorum section has a device.
         package var hasQuorumDevice = false
+        /// Whether the file has Pacemaker's plug-in. Since corosync 2, no file shows Pacemaker.
+        package var hasPacemaker = false
 
         /// The node with `id`. Throws unless every node has an address on every network.
         package func own(_ id: UInt32, place: ConfigurationPlace) throws(ConfigurationError) -> Peer {
@@ -317,6 +319,7 @@ public struct NodeConfiguration: Sendable {
         }
         totem.knet = conf.knet
         totem.hasQuorumDevice = conf["quorum.device.model"] != nil
+        totem.hasPacemaker = conf.pacemakerPlugIn != nil
         totem.usesYKD = conf.usesYKD && totem.cman == nil
         try conf.knet?.check(peers.map(\.id))
         totem.redundantRing.nodeID = id

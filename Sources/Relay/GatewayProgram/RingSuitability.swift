@@ -15,6 +15,12 @@ extension NodeConfiguration {
                 "use a ring of plain openais or corosync"
             )
         }
+        guard !totem.hasPacemaker else {
+            throw refusal(
+                "the ring's file has a section service for Pacemaker, which would fence the gateway's node",
+                "use a ring without Pacemaker, or remove that section if nothing uses it"
+            )
+        }
         guard totem.hasQuorum, totem.generation >= .corosync1 else { return totem }
         guard votes == 0 else {
             throw refusal(

@@ -19,7 +19,7 @@ package enum Corosync1 {
             return provider.value == "quorum_cman" ? refusal(at: provider.place, because: "cman provides quorum") : nil
         }
         // Only corosync 2 has a nodelist, and it ignores a leftover `service` section.
-        let plugIn = conf.root.sections.first { $0.name == "service" && $0.value("name")?.value == "pacemaker" }
+        let plugIn = conf.pacemakerPlugIn
         guard let plugIn, conf.root.section("nodelist") == nil else { return nil }
         return refusal(at: plugIn.place, because: "Pacemaker is a plug-in, and there is no quorum provider")
     }

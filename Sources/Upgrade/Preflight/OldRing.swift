@@ -55,6 +55,18 @@ package struct OldRing: Sendable {
     /// Nil if the file leaves it to the default, or names none that Ringbridge knows.
     var transport: CorosyncConf.Transport? { conf.flatMap(Self.transport) }
 
+    /// What the nodes' own daemon would not start with. If its version is unknown, both versions must refuse a line.
+    var refusals: [ConfigurationError] {
+        guard let conf, let text else { return [] }
+        let own = try? CorosyncConf(tolerating: text, file: conf.file.file, generation: .corosync3, knownIDs: [:])
+        switch major {
+        case .two: return conf.refusals
+        case .three: return own?.refusals ?? []
+        case nil:
+            return conf.refusals.filter { refusal in own?.refusals.contains { $0.place == refusal.place } != false }
+        }
+    }
+
     /// What the signs decide, or that they do not; nil if the administrator has decided.
     var finding: Finding? {
         guard !isStated else { return nil }

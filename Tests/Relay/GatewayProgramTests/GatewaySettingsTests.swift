@@ -72,6 +72,10 @@ import Testing
         #expect(try ring("dialect: corosync-1, withoutCheckpoints: true", node: 2).rings[0].node.id == 2)
     }
 
+    @Test func aRingWithPacemakersPlugInIsRefused() {
+        expectRefusal("section service for Pacemaker") { try read(quorum: "}\nservice {\nname: pacemaker\nver: 1") }
+    }
+
     @Test func aGatewayWithAVoteIsRefused() { expectRefusal("quorum_votes to 0") { try read(votes: [1, 1, 1]) } }
 
     @Test(arguments: [

@@ -1,6 +1,6 @@
 import EngineKit
 
-/// A corosync.conf for corosync 3, as it may look after a few edits by hand. It shares no table with the product.
+/// A corosync.conf, as it may look after a few edits by hand. It shares no table with the product.
 struct GeneratedRing {
     private typealias Lines = [String]
 
@@ -10,6 +10,7 @@ struct GeneratedRing {
     private var nodes: [Lines] = []
     private var rest: Lines = []
     private var links = [0]
+    private let isForCorosync2: Bool
 
     private static let numbers = [
         "0", "1", "2", "13", "14", "29", "30", "50", "101", "125", "126", "255", "256", "1000", "65535", "65536",
@@ -20,6 +21,7 @@ struct GeneratedRing {
         "consensus", "merge", "downcheck", "token_retransmits_before_loss_const", "fail_recv_const", "window_size",
         "max_messages", "max_network_delay", "miss_count_const", "netmtu", "knet_mtu", "knet_pmtud_interval",
         "knet_compression_level", "knet_compression_threshold", "threads", "nodeid", "rrp_problem_count_threshold",
+        "rrp_problem_count_mcast_threshold", "rrp_problem_count_timeout", "rrp_token_expired_timeout",
     ]
     private static let words: [(key: String, values: [String])] = [
         ("crypto_cipher", ["none", "aes256", "aes192", "aes128", "3des", "AES256"]),
@@ -55,15 +57,20 @@ struct GeneratedRing {
     ]
 
     /// `key` is the path of a usable key file.
-    init(seed: Int, key: String) {
+    init(seed: Int, key: String, isForCorosync2: Bool) {
         random = RandomSource(seed: UInt64(seed))
-        let transport = pick(["knet", "knet", "knet", "udpu", "udp"])
+        self.isForCorosync2 = isForCorosync2
+        let transport = pick(["udpu", "udp"] + (isForCorosync2 ? [] : ["knet", "knet", "knet"]))
         totem += ["transport: \(transport)", "keyfile: \(key)"]
         if transport == "knet" {
             links = pick([[0], [0], [0, 1], [1], [2], [0, 2], [1, 4, 7]])
             totem += pick([[], ["secauth: on"], ["crypto_cipher: aes256", "crypto_hash: sha256"]])
+        } else if isForCorosync2, pick([false, false, true]) {
+            links = [0, 1]
+            totem.append("rrp_mode: passive")
         }
         let prefix = transport == "udp" ? "10.0." : pick(["10.0.", "10.0.", "fd00::"])
+        if isForCorosync2, prefix != "10.0." { totem.append("ip_version: ipv6") }
         let separator = prefix == "10.0." ? "." : ":"
         let count = pick([1, 2, 3, 3, 4])
         nodes = (1...count).map { id in
@@ -88,8 +95,19 @@ struct GeneratedRing {
         }
     }
 
+    /// For each node, the address by which corosync 2 recognises it.
+    var hostAddresses: [String] {
+        nodes.map { $0.last { $0.hasPrefix("ring0_addr:") }.map { String($0.dropFirst("ring0_addr: ".count)) } ?? "" }
+    }
+
     /// `corosync -t` can miss this, although such a node reaches nobody.
     var hasNodeWithoutAddress: Bool { nodes.contains { !$0.contains { $0.hasPrefix("ring") } } }
+
+    /// It takes an unknown transport for multicast, and starts on a `bindnetaddr` without finding itself in the nodelist.
+    var isMisreadByCorosync2: Bool {
+        let hasEditedAddress = nodes.contains { $0.count { $0.hasPrefix("ring0_addr") } > 1 }
+        return isForCorosync2 && (text.contains("transport: sctp") || text.contains("bindnetaddr") && hasEditedAddress)
+    }
 
     private mutating func pick<Value>(_ values: [Value]) -> Value {
         values[Int.random(in: values.indices, using: &random)]
@@ -102,7 +120,9 @@ struct GeneratedRing {
             let word = pick(Self.words)
             // Before or after a line with the same key.
             totem.insert("\(word.key): \(pick(word.values))", at: pick([0, totem.count, totem.count]))
-        case 4, 5: interfaces.append(["linknumber: \(pick(links + links + [0, 3, 8]))", pick(Self.linkLines)])
+        case 4, 5:
+            let key = isForCorosync2 ? "ringnumber" : "linknumber"
+            interfaces.append(["\(key): \(pick(links + links + [0, 3, 8]))", pick(Self.linkLines)])
         case 6:
             let line = pick(Self.loggerLines)
             let loggers = ["logger_subsys {\nsubsys: QUORUM", "logging_daemon {\nname: corosync"]
@@ -117,7 +137,9 @@ struct GeneratedRing {
             if !nodes[index].isEmpty { nodes[index].remove(at: pick(Array(nodes[index].indices))) }
         default:
             let index = pick(Array(nodes.indices))
-            let address = pick(["10.7.0.\(index)", "fd07::\(index)", "10.0.0.256", "10.0.0.1/24", "10.7.0.9 # new"])
+            let address = pick([
+                "10.7.0.\(index)", "fd07::\(index)", "10.7.\(index + 1)", "10.0.0.256", "10.0.0.1/24", "10.7.0.9 # new",
+            ])
             let lines = [
                 "ring\(pick(links + [0, 1, 8]))_addr: \(address)", "nodeid: \(pick(Self.numbers))",
                 "quorum_votes: \(pick(["0", "2", "-1", "one"]))", "rack: 7",

@@ -182,11 +182,12 @@ import Testing
         }
     }
 
-    @Test func theNewFileOfARelayIsHeldToThem() throws {
+    @Test func bothFilesOfARelayAreHeldToThem() throws {
         let workspace = try Workspace()
         let text = workspace.old().replacing("to_syslog: yes", with: "to_syslog: true")
         let failures = try workspace.plan(text).check().results.filter { $0.severity == .critical }
-        #expect(failures.map(\.summary) == ["corosync does not start with to_syslog: true"])
+        #expect(failures.map(\.summary) == Array(repeating: "corosync does not start with to_syslog: true", count: 2))
+        #expect(failures.map(\.subject) == ["old ring", "new ring"])
         #expect(try CorosyncConversion(text, file: "old.conf").report.contains("to_syslog: true"))
     }
 

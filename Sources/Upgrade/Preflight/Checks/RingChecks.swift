@@ -8,10 +8,18 @@ import TotemNode
 extension UpgradeCheck {
     /// The checks that the nodes of the two files can form one ring: each of the relay's own rules, plus stricter ones.
     static let ringChecks = [
-        UpgradeCheck(.oldRing, also: { $0.old.obstacles + uncertainIDs($0) }) { _ in [.ok("supports a rolling upgrade")]
+        UpgradeCheck(
+            .oldRing,
+            also: { refusals($0.ring.refusals, about: .oldRing, in: $0, after: $0.old.obstacles + uncertainIDs($0)) }
+        ) { _ in [.ok("supports a rolling upgrade")]
         },
-        UpgradeCheck(.newRing, also: { $0.new.obstacles + knetObstacles($0.new) + refusals($0) }) {
-            [.ok("uses \($0.new.transport.rawValue)")]
+        UpgradeCheck(
+            .newRing,
+            also: {
+                refusals($0.new.refusals, about: .newRing, in: $0, after: $0.new.obstacles + knetObstacles($0.new))
+            }
+        ) {
+            [$0.new.doubtAboutCipher ?? .ok("uses \($0.new.transport.rawValue)")]
         },
         UpgradeCheck(.nodes, passing: nodes),
         UpgradeCheck(.token) { [.ok("\($0.old.timers.token.milliseconds) ms in both files")] },
@@ -52,11 +60,15 @@ extension UpgradeCheck {
         }
     }
 
-    /// What corosync refuses in the new file, apart from what has been said in other words.
-    private static func refusals(_ plan: PreflightInput) -> [ConfigurationError] {
-        let said = (plan.files.objections[.newRing] ?? []) + plan.new.obstacles + knetObstacles(plan.new)
-        let places = Set(said.map(\.place))
-        return plan.new.refusals.filter { !places.contains($0.place) }
+    /// `obstacles`, and what corosync refuses in the file unless that has been said in other words.
+    private static func refusals(
+        _ refusals: [ConfigurationError],
+        about subject: RelayFiles.Subject,
+        in plan: PreflightInput,
+        after obstacles: [ConfigurationError]
+    ) -> [ConfigurationError] {
+        let places = Set(((plan.files.objections[subject] ?? []) + obstacles).map(\.place))
+        return obstacles + refusals.filter { !places.contains($0.place) }
     }
 
     private static func knetObstacles(_ new: CorosyncConf) -> [ConfigurationError] {

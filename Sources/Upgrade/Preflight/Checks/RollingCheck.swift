@@ -88,7 +88,7 @@ package struct RollingCheck: Sendable {
     }
 
     private var files: [Finding] {
-        let refusals = ConfigurationError(conf?.refusals ?? [])?.all ?? []
+        let refusals = ConfigurationError(ring.isReadByCorosync3 ? conf?.refusals ?? [] : ring.refusals)?.all ?? []
         guard !refusals.isEmpty else { return [file] }
         return refusals.map { $0.finding.about(Self.subject) } + (completeConf == nil ? [file] : [])
     }
@@ -110,13 +110,14 @@ package struct RollingCheck: Sendable {
                 details: errors.map(\.finding.sentence)
             ).omitting(.unchecked("the quorum"))
         }
-        // Only for corosync 3 do the refusals tell the daemon's limits from those of our engines.
+        // corosync 2 puts up with some of these, such as an unknown transport, but then does something else.
         if conf.generation < .corosync3, !conf.faults.isEmpty {
             let summary = "corosync may not start again with this file"
             let details = conf.faults.map(\.finding.sentence)
             return Finding(.warning, about: Self.subject, at: conf.file, summary, remedy: "fix it", details: details)
                 .omitting(.unchecked("whether corosync starts"))
         }
+        if let doubt = conf.doubtAboutCipher { return doubt.about(Self.subject) }
         if ring.usesKnet {
             return .ok("uses knet, so it needs neither a conversion nor the relay", about: Self.subject)
         }
@@ -174,6 +175,16 @@ package struct RollingCheck: Sendable {
 }
 
 extension CorosyncConf {
+    var doubtAboutCipher: Finding? {
+        counterCipher.map {
+            Finding.warn(
+                $0.place,
+                "not checked: whether corosync starts with \($0.line), which it refuses before 3.2",
+                remedy: "run `corosync -t` with this file on an old and a new system"
+            ).omitting(.unchecked("the cipher"))
+        }
+    }
+
     /// The lines that decide whether two nodes form one ring, whatever their order.
     fileprivate var ringSettings: [String] {
         func lines(of section: CorosyncSection) -> [String] {

@@ -125,9 +125,10 @@ extension Planner {
 
     /// A daemon keeps running after an edit that it would refuse at its next start.
     private func requireStart(of node: UpgradePlan.Node, with text: String) throws {
-        guard survey[node.name]?.system.corosyncMajor == 3 else { return }
+        guard let major = survey[node.name]?.system.corosyncMajor, major >= 2 else { return }
+        let generation: TotemGeneration = major == 2 ? .corosync2 : .corosync3
         let file = "\(node.name):\(UpgradePlan.configurationPath)"
-        let conf = try? CorosyncConf(tolerating: text, file: file, generation: .corosync3, knownIDs: knownIDs)
+        let conf = try? CorosyncConf(tolerating: text, file: file, generation: generation, knownIDs: knownIDs)
         findings += (conf?.refusals ?? []).map { $0.finding.about("files") }
     }
 
