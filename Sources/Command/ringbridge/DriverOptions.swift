@@ -191,6 +191,9 @@ struct DriverOptions: ParsableArguments {
     @Flag(help: "Take over the nodes' locks from a driver that is no longer running.")
     var takeOver = false
 
+    @Flag(help: "Print every step, wait and note. The plan's runs.log has them in any case.")
+    var verbose = false
+
     @Flag(help: "Print one JSON object for each event, and one for the result.")
     var json = false
 
@@ -242,44 +245,56 @@ struct DriverOptions: ParsableArguments {
                 try? PlanDirectory(path).requestPause()
             }
             site.exposureListener = display.note
+            let command = Shell.line(["ringbridge"] + CommandLine.arguments.dropFirst())
+            display.transcribe(to: "\(directory.path)/\(PlanDirectory.runLog)", under: command)
             let driver = Driver(plan, progress: try directory.progress(), site: site, options: options)
             var outcome = try body(driver)
+            var pointer: [String] = []
             if outcome.outcome != .unusable {
                 do {
                     try directory.save(driver.report(of: outcome))
-                    outcome.notes.append(
-                        "The report for the change ticket is \(directory.path)/\(PlanDirectory.runPage)."
-                    )
+                    pointer = ["The report for the change ticket is \(directory.path)/\(PlanDirectory.runPage)."]
                 } catch {
                     outcome.notes.append("The report could not be written: \(error).")
                 }
             }
+            var own = driver.abridging(outcome)
+            display.transcribe(own)
+            outcome.notes += pointer
             guard !json else { throw outcome }
-            if outcome.hasFindingsAboutServices, let name = try? directory.saveFindings(of: outcome) {
-                outcome.findingsFile = "\(directory.path)/\(name)"
+            let findingsFile = own.hasFindingsAboutServices ? try? directory.saveFindings(of: own) : nil
+            if !verbose {
+                own = driver.essentials(of: own)
+                own.findingsFile = findingsFile.map { "\(directory.path)/\($0)" }
             }
-            throw driver.abridging(outcome)
+            if verbose || [.upgraded, .finished, .rolledBack].contains(own.outcome) { own.notes += pointer }
+            throw own
         }
     }
 
-    /// Prints the remaining steps. It takes no lock, so it also works beside a running driver.
-    func dryRun(_ options: Driver.Options) throws {
+    /// Prints the remaining steps, or else the findings of one `service`. It takes no lock, so the steps can also be
+    /// listed beside a running driver.
+    func dryRun(_ options: Driver.Options, service: String?) throws {
         try withPlan(node: options.node) { directory, stored, display in
             let plan = overrides.queries.applied(to: try overrides.applied(to: stored))
             let site = Workstation(for: plan, in: directory, version: Version.text) { [json] event in
                 if !json, event.event == .notice { display.show(event) }
             }
             let driver = Driver(plan, progress: try directory.progress(), site: site, options: options)
-            var listing = try driver.dryRun()
             // The probes could keep a file system busy that a running driver is about to move.
-            if !directory.isBeingDriven { listing.notes = driver.examineUpgradedNodes() }
+            let mayProbe = !directory.isBeingDriven
+            guard mayProbe || service == nil else {
+                throw DriverOutcome(.unusable, "A driver is running.", remedy: "Repeat the command once it has ended.")
+            }
+            var listing = try service.map(driver.dryRun(of:)) ?? driver.dryRun()
+            if mayProbe, service == nil { listing.notes = driver.examineUpgradedNodes() }
             print(json ? try JSON.line(listing) : listing.text, terminator: "")
         }
     }
 
     /// Opens and checks the plan. If `body` throws an outcome, this prints it and exits with its status.
     private func withPlan(node: String?, _ body: (PlanDirectory, UpgradePlan, DriverDisplay) throws -> Void) throws {
-        let display = DriverDisplay(json: json) { Terminal.width }
+        let display = DriverDisplay(json ? .json : verbose ? .verbose : .brief) { Terminal.width }
         do {
             let directory = try PlanDirectory(argument.directory)
             let plan = try directory.plan()

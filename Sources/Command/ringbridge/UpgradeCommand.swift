@@ -124,8 +124,18 @@ struct UpgradeCommand: ParsableCommand {
         @Flag(help: "Print every remaining step with its gates and commands, and change nothing.")
         var dryRun = false
 
+        @Option(
+            help: ArgumentHelp(
+                "With --dry-run, in a move from cman: test only this service on the upgraded nodes, "
+                    + "and print only the findings.",
+                valueName: "name"
+            )
+        )
+        var service: String?
+
         func validate() throws {
             guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number of 1 or more") }
+            guard dryRun || service == nil else { throw ValidationError("--service needs --dry-run") }
             let modes = [dryRun, fence != nil, confirmFenced != nil, cancelRollback, abandonRetreat]
             guard modes.count(where: \.self) <= 1 else {
                 throw ValidationError(
@@ -152,7 +162,7 @@ struct UpgradeCommand: ParsableCommand {
             options.node = node
             options.testsFailover = testFailover
             options.passesPointOfNoReturn = pastPointOfNoReturn
-            if dryRun { return try driver.dryRun(options) }
+            if dryRun { return try driver.dryRun(options, service: service) }
             try driver.run(options, node: node, release: release) { try $0.apply() }
         }
     }

@@ -168,6 +168,9 @@ struct UpgradePlanCommand: ParsableCommand {
     )
     var seeds: Int?
 
+    @Flag(help: "Print every check and note. The plan's plan.txt has them in any case.")
+    var verbose = false
+
     @Flag(help: "Print one JSON object.")
     var json = false
 
@@ -247,9 +250,12 @@ struct UpgradePlanCommand: ParsableCommand {
         }()
         let apply = "`ringbridge upgrade apply \(Shell.word(output).visible)`"
         let next =
-            "\nThe plan is in \(output.visible), with \(PlanDirectory.planPage) for the change ticket.\n"
+            "The plan is in \(output.visible), with \(PlanDirectory.planPage) for the change ticket.\n"
             + "Start with \(apply); add --dry-run to read its steps first.\n"
-        print(json ? try JSON.line(result) : result.text(width: Terminal.width, next: next), terminator: "")
+        print(
+            json ? try JSON.line(result) : result.text(width: Terminal.width, next: next, isVerbose: verbose),
+            terminator: ""
+        )
         throw ExitCode(result.report.hasFailed ? 1 : 0)
     }
 

@@ -23,6 +23,11 @@ package struct ShellProbe: RawRepresentable, Codable, Sendable, Hashable {
     /// Whether `query` finds any process.
     package init(processesOf query: ProcessQuery) { self.init([Self.processFunction] + query.arguments) }
 
+    /// Whether cman runs over udpu, and was started at most `oldest` and at least `latest` seconds ago.
+    package static func startedUnicast(between oldest: Double, and latest: Double) -> ShellProbe {
+        ShellProbe(["started_unicast"] + [oldest, latest].map { "\(Int(min(max($0, 0), 1e9)))" })
+    }
+
     /// Only that of a `<script>` takes the exit status that means stopped.
     package func taking(_ status: Int32?) -> ShellProbe {
         guard let status, isOfScript else { return self }

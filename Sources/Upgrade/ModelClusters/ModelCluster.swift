@@ -121,7 +121,13 @@ package final class ModelCluster: UpgradeSite {
 
     package func sleep(_ seconds: Double) { now += seconds }
 
-    package func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double)
+    package func consult(
+        _ hook: Hook,
+        about nodes: [UpgradePlan.Node],
+        services: [String: [String]],
+        standby: String?,
+        timeout: Double
+    )
         -> [HookResult]
     {
         hookRuns[hook, default: 0] += nodes.count

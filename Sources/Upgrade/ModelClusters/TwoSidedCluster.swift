@@ -39,6 +39,8 @@ final class TwoSidedCluster: UpgradeSite {
     var hooks: Set<Hook> = [.upgradeSystem, .restoreSystem]
     /// Of those that change nothing.
     var failingHooks: Set<Hook> = []
+    /// The hook `serving`, which gets the services that it is to test.
+    var serves: ([String]) -> Bool = { _ in true }
     let isPauseRequested = false
     var now = 1000.0 { didSet { oldSide.advance(to: now) } }
     private(set) lazy var oldSide = OldSide(of: self, plan.cman?.generation ?? .corosync)
@@ -218,8 +220,16 @@ final class TwoSidedCluster: UpgradeSite {
     func sleep(_ seconds: Double) { now += seconds }
     func newToken() -> String { "\(now) \(journal.count)" }
     func state(ofRun run: String) -> HookRunState { .notStarted }
-    func consult(_ hook: Hook, about: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult] {
-        about.map { _ in failingHooks.contains(hook) ? .failed("\(hook.rawValue) has failed") : .succeeded(HookOutput())
+    func consult(
+        _ hook: Hook,
+        about: [UpgradePlan.Node],
+        services: [String: [String]],
+        standby: String?,
+        timeout: Double
+    ) -> [HookResult] {
+        about.map { node in
+            let fails = failingHooks.contains(hook) || hook == .serving && !serves(services[node.name] ?? [])
+            return fails ? .failed("\(hook.rawValue) has failed") : .succeeded(HookOutput())
         }
     }
     func load<Record: PlanRecord>() -> Record { records[Record.fileName] as? Record ?? Record() }

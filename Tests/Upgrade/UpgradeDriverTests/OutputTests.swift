@@ -20,6 +20,43 @@ import Testing
         #expect(!runs[3].shown.text.contains("reconnect") && runs[3].full.report.count == 2)
     }
 
+    @Test func aDoubtIsPrintedOnceAndAgainBeforeThePointOfNoReturn() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 3)
+        func text(_ configure: (inout Driver.Options) -> Void = { _ in }) throws -> String {
+            cluster.now += 60
+            let driver = cluster.driver(passing: false, fenced: nil, configure)
+            return driver.essentials(of: driver.abridging(try driver.apply())).text
+        }
+        let doubt = "Not checked: whether clients reach"
+        #expect(try text().contains(doubt) && !text { $0.node = "n1" }.contains(doubt))
+        cluster.isValid = false
+        let failure = try text()
+        #expect(failure.hasPrefix("\nThe gate") || failure.hasPrefix("\nresource"), "\(failure)")
+        #expect(!failure.contains("Not ") && !failure.contains("redundancy"), "\(failure)")
+        cluster.isValid = true
+        #expect(try text().contains(doubt))
+    }
+
+    @Test func theNodesWithOneFindingShareItsLine() {
+        let findings = [("a", "is full"), ("b", "is off"), ("c", "is full")].map {
+            DriverFinding(.storage, node: $0, $1)
+        }
+        #expect(findings.sentences == ["a and c: is full", "b: is off"])
+    }
+
+    @Test func eachHoldSaysWhatTheNextRunStops() throws {
+        let cluster = TwoSidedCluster(.cutover, size: 3)
+        cluster.hooks = []
+        _ = try cluster.driver().apply()
+        cluster["n1"].isNew = true
+        cluster["n1"].boots += 1
+        _ = cluster.oldSide.make(.relocate(service: "web", to: "n2"), on: cluster["n2"])
+        let hold = try cluster.driver { $0.isSystemDone = true }.apply()
+        #expect(hold.text.hasSuffix("That run stops service:web on n2.\n"), "\(hold.text)")
+        let waiting = try cluster.driver().apply()
+        #expect(waiting.text.hasSuffix("hands over service:db, service:app and service:web.\n"), "\(waiting.text)")
+    }
+
     @Test func aRebootIsPrintedOnce() throws {
         let admin = Administrator(size: 2)
         let first = try admin.driver()

@@ -96,7 +96,9 @@ import UpgradeModel
     @Test func theHookServingCanFailTheTrial() throws {
         let admin = administrator(nil, nil)
         admin.cluster.hooks.insert(.serving)
-        admin.cluster.hookFault = { $0 == .serving ? .failed("error 500") : nil }
+        admin.cluster.hookFault = {
+            $0 == .serving && admin.cluster.serviceNode == "node1" ? .failed("error 500") : nil
+        }
         expectRetreat(admin, try admin.apply())
     }
 

@@ -129,6 +129,19 @@ import Testing
         }
     }
 
+    @Test func aDryRunOfOneServicePrintsOnlyItsFindings() throws {
+        let failure = AgentReply.testStart(.init(.failed, "its start exits with 5"))
+        replies = ["db@n1": failure, "app@n1": failure, "web@n1": failure]
+        _ = try apply()
+        cluster.events = []
+        let lines = try cluster.driver().dryRun(of: "app").text.split(separator: "\n")
+        #expect(lines.count == 1 && lines[0].contains("service:app has failed its test start"), "\(lines)")
+        #expect(cluster.events.allSatisfy { $0.text.contains("service:app") })
+        replies["app@n1"] = nil
+        #expect(try cluster.driver().dryRun(of: "service:app").text.hasSuffix("passed these checks for service:app.\n"))
+        #expect(throws: DriverOutcome.self) { try cluster.driver().dryRun(of: "mail") }
+    }
+
     @Test func whatCannotRunInIsolationIsNamed() throws {
         replies["web@n1"] = .testStart(.init(.unsuited, "it is a unit"))
         #expect(try apply().notes.contains("Not tested: service:web on n1, because it is a unit."))

@@ -32,10 +32,6 @@ import UpgradeModel
         }
     }
 
-    private func runsAll(_ cluster: TwoSidedCluster) -> Bool {
-        cluster.nodes.filter(\.isOn).flatMap(\.active).sorted() == TwoSidedCluster.services.sorted()
-    }
-
     /// The first command that fails.
     private func failure(in course: [String], at terminal: some Terminal) throws -> (String, DriverOutcome)? {
         for line in course {
@@ -54,20 +50,20 @@ import UpgradeModel
             cluster.interceptor = { fault.reply(to: $1) }
             guard var (line, outcome) = try failure(in: Self.course, at: cluster) else { return #expect(moment > 20) }
             let place = "\(moment), \(line), \(fault.command ?? "")"
-            if !runsAll(cluster), let advice = outcome.firstAdvice {
+            if !cluster.runsAll, let advice = outcome.firstAdvice {
                 outcome = try cluster.type(advice)
                 line = advice
-                #expect(runsAll(cluster), "\(place): \(outcome.text)")
-            } else if !runsAll(cluster) {
+                #expect(cluster.runsAll, "\(place): \(outcome.text)")
+            } else if !cluster.runsAll {
                 // Only a side that may still start the services is a reason to leave them down.
                 let mayStart = cluster.journal.contains { $0.step == .restoreService }
                 #expect(mayStart && outcome.remedy?.contains("unsafe") == true, "\(place): \(outcome.text)")
             }
             fault.isRepaired = true
             outcome = try cluster.type(line)
-            #expect(runsAll(cluster), "\(place), repaired: \(outcome.text)")
+            #expect(cluster.runsAll, "\(place), repaired: \(outcome.text)")
             if outcome.exitStatus != 0 { outcome = try cluster.type(outcome.firstAdvice ?? line) }
-            #expect(outcome.exitStatus == 0 && runsAll(cluster), "\(place), repeated: \(outcome.text)")
+            #expect(outcome.exitStatus == 0 && cluster.runsAll, "\(place), repeated: \(outcome.text)")
         }
     }
 
@@ -85,12 +81,12 @@ import UpgradeModel
             guard cluster.journal.count >= moment else { return #expect(moment > 20) }
             guard hasDied else { continue }
             var typed: [String] = []
-            while !runsAll(cluster), typed.count < Self.mostCommands, let advice = outcome?.firstAdvice {
+            while !cluster.runsAll, typed.count < Self.mostCommands, let advice = outcome?.firstAdvice {
                 typed.append(advice)
                 outcome = try cluster.type(advice)
             }
             let place: Comment = "\(moment), \(cluster.journal[moment - 1].step), \(typed): \(outcome?.text ?? "")"
-            guard runsAll(cluster) else {
+            guard cluster.runsAll else {
                 #expect(
                     outcome?.text.contains("unsafe") == true && cluster.journal.contains { $0.step == .restoreSystem },
                     place
@@ -130,9 +126,9 @@ import UpgradeModel
                 nil
             }
         }
-        for line in Self.course { #expect(try cluster.type(line).outcome == .failed && runsAll(cluster)) }
+        for line in Self.course { #expect(try cluster.type(line).outcome == .failed && cluster.runsAll) }
         cluster.rebootOldNodes()
-        #expect(runsAll(cluster))
+        #expect(cluster.runsAll)
     }
 
     @Test func aRetryAfterAFailedPublicationValidatesAgain() throws {
@@ -149,7 +145,7 @@ import UpgradeModel
         cluster.interceptor = { _, _ in nil }
         cluster.isValid = false
         #expect(
-            try cluster.driver().apply().seen.first?.check == .validation && cluster.started.isEmpty && runsAll(cluster)
+            try cluster.driver().apply().seen.first?.check == .validation && cluster.started.isEmpty && cluster.runsAll
         )
     }
 
@@ -161,7 +157,7 @@ import UpgradeModel
             _ = cluster.oldSide.make(.relocate(service: name, to: "n2"), on: cluster["n2"])
         }
         let outcome = try cluster.driver(fenced: "n3").apply()
-        #expect(outcome.reason == .pointOfNoReturn && cluster["n2"].hasCman && runsAll(cluster), "\(outcome.text)")
+        #expect(outcome.reason == .pointOfNoReturn && cluster["n2"].hasCman && cluster.runsAll, "\(outcome.text)")
     }
 
     @Test func aFailedStopEndsTheWaitAndNamesItsCleanup() throws {
@@ -179,7 +175,7 @@ import UpgradeModel
         #expect(outcome.text.contains("`crm_resource --cleanup --resource=web --node=n1`") && cluster.now - start < 5)
         #expect(cluster.active(onNew: false).isEmpty)
         cluster.interceptor = { _, _ in nil }
-        #expect(try cluster.driver().rollBack(nil).outcome == .rolledBack && runsAll(cluster))
+        #expect(try cluster.driver().rollBack(nil).outcome == .rolledBack && cluster.runsAll)
     }
 
     @Test(arguments: [false, true]) func aNodeThatIsNeededKeepsItsSystem(hasHook: Bool) throws {
@@ -209,7 +205,9 @@ import UpgradeModel
         let cluster = admin.cluster
         var primaryAtMove: String?
         cluster.hooks.insert(.serving)
-        cluster.hookFault = { $0 == .serving ? .failed("the web server answers 502") : nil }
+        cluster.hookFault = {
+            $0 == .serving && cluster.serviceNode == "node1" ? .failed("the web server answers 502") : nil
+        }
         cluster.interceptor = { _, request, reply in
             guard cluster.journal.last?.step != .switchover, cluster.journal.contains(where: { $0.step == .retreat })
             else { return reply }
@@ -250,6 +248,6 @@ import UpgradeModel
         let wait = try #require(cluster.events.first { $0.seen?.first?.check == .ports })
         let end = wait.time + cluster.plan.delay(of: address.ports[0], at: address)
         let back = try #require(cluster.journal.first { $0.step == .handBack })
-        #expect(wait.until == end && (end...end + 1).contains(back.time) && runsAll(cluster))
+        #expect(wait.until == end && (end...end + 1).contains(back.time) && cluster.runsAll)
     }
 }

@@ -40,7 +40,9 @@ import Testing
 
             """
         let result = Planner.Result(plan: plan, report: report, schedule: "", details: details)
-        #expect(result.text(width: 40, next: "") == expected)
+        #expect(result.text(width: 40, next: "", isVerbose: true) == expected)
+        let alone = expected.split(separator: "\n", omittingEmptySubsequences: false).suffix(5).joined(separator: "\n")
+        #expect(result.text(width: 40, next: "", isVerbose: false) == alone)
     }
 
     @Test func manyChangesOfVersionsGetALineEach() {

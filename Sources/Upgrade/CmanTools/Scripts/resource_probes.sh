@@ -36,6 +36,19 @@ runs_rgmanager() {
     runs clurgmgrd
 }
 
+# Usage: started_unicast OLDEST LATEST. cman creates its socket at each start.
+started_unicast() {
+    local started
+    attempt grep 'transport *= *.udpu' /etc/cluster/cluster.conf
+    contains udpu || answer no
+    capture_value stat -c %Y /var/run/cman_client
+    started=$line
+    capture_value date +%s
+    are_numbers "$started" "$line" || unusable
+    [ $((line - started)) -le "$1" ] && [ $((line - started)) -ge "$2" ] && answer yes
+    answer no
+}
+
 # The process of $1.pid, or of a pid file in the directory $1.
 daemon_runs() {
     local file number

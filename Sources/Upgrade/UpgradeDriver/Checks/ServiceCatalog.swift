@@ -84,7 +84,7 @@ extension Check {
 
     package static let serving = Check(
         "serving",
-        requires: "the hook serving succeeds on the new system",
+        requires: "the hook serving succeeds, before a stop and on the new system",
         remedy: "Fix what the hook reports",
         risk: "A service that fails your own test counts as running.",
         phase: .probe

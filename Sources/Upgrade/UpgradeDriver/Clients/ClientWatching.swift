@@ -53,8 +53,11 @@ extension Driver {
         return found.values.sorted { $0.name < $1.name }
     }
 
-    /// The interruptions so far, at the ports wherever those were watched.
-    var interruptions: [Interruption] { method.interruptions(measured: clients.interruptions) }
+    /// The interruptions so far, at the ports wherever those were watched, and with the failures of `serving`.
+    var interruptions: [Interruption] {
+        let known = method.interruptions(measured: clients.interruptions)
+        return site.hooks.contains(.serving) ? known.including((site.load() as RequestHistory).requests) : known
+    }
 
     /// What a good verdict of this run does not cover.
     var noteOnPorts: String? {

@@ -32,7 +32,8 @@ extension CmanMethod {
             let waiver = Waiver(.recorded, of: "leftovers-on-\(node)")
             try attempt(waiver, failing: "still has /var/lib/cluster-preparation, which holds secrets", on: node) {
                 guard let path = try records.collectLeftovers(of: node) else { return }
-                report("the files that the move has set aside are now in \(path)", on: node)
+                let text = "the files that the move has set aside are now in \(path)"
+                site.report(.detail(text.visible, on: node, at: site.now))
             }
         }
     }

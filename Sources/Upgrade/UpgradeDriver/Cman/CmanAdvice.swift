@@ -13,20 +13,39 @@ extension CmanMethod: MethodAdvice {
 
     var warningOfNextRun: String? {
         let state = state
-        let later = cman.handovers.indices.filter { !state.journal.released.contains($0) }
-        guard !later.isEmpty else { return nil }
-        let storage = later.contains { state.storage(of: $0).hasLocks } ? ["the clustered storage"] : []
-        return
-            "Unless you limit it, "
-            + "that run hands over \(Phrase.shortList(state.services(of: later).map(\.name) + storage))."
+        guard !isRollingBack else { return rebootsOfRollback }
+        // The first node is followed by a hold.
+        guard !progress.upgraded.isEmpty else { return nil }
+        let done = progress.upgraded.count + (state.visited == nil ? 0 : 1)
+        // Without that hook, a run ends when the next node has left.
+        let reach = site.hooks.contains(.upgradeSystem) ? max(done, plan.nodes.count - 1) : done
+        let due = cman.handovers.indices.filter {
+            !state.journal.released.contains($0) && cman.handovers[$0].position <= reach
+        }
+        let storage = due.contains { state.storage(of: $0).hasLocks } ? ["the clustered storage"] : []
+        let handed = state.services(of: due).map(\.name)
+        let leaving = plan.order.dropLast().prefix(reach + 1).dropFirst(done)
+        let owners = driver.lastSnapshot?.cman?.owners ?? [:]
+        let moved = state.oldServices.map(\.name).filter {
+            !handed.contains($0) && owners[$0].map(leaving.contains) == true
+        }
+        let handovers = due.isEmpty ? nil : "stops and hands over \(Phrase.shortList(handed + storage))"
+        let moves = moved.isEmpty ? nil : "stops \(Phrase.shortList(moved)) on \(Phrase.list(Array(leaving)))"
+        let effects = [handovers, moves].compactMap(\.self)
+        return effects.isEmpty ? nil : "That run \(effects.joined(separator: ", and "))."
     }
 
     func trial(of first: String, before next: UpgradePlan.Node) -> FirstTrial? {
-        let advice =
-            "Check \(first) and its CIB. Do not start a service there yourself, and do not mount its storage.\n"
-        let tasks = cman.uncheckedTasks.map { "Not checked: \($0)." }
         // What the first new system lacks, the others will lack too.
-        return FirstTrial(advice: advice, notes: tasks, findings: lacksOfUpgradedNodes())
+        let findings = lacksOfUpgradedNodes()
+        var advice = "Do not start a service on \(first) yourself, and do not mount its storage.\n"
+        if let service = cman.services.first(where: { each in findings.contains { $0.service == each.name } }) {
+            let command = Shell.line(["ringbridge", "upgrade", "apply", "--dry-run", "--service", service.group])
+            advice += "Repair what the findings below name, and write each repair into site.sh for the other nodes. "
+            advice += "`\(command)` tries a repair.\n"
+        }
+        let tasks = cman.uncheckedTasks.map { "Not checked: \($0)." }
+        return FirstTrial(advice: advice, notes: tasks, findings: findings)
     }
 
     // MARK: The point of no return
@@ -52,7 +71,8 @@ extension CmanMethod: MethodAdvice {
         let summary =
             "Pacemaker has all services\(exception). "
             + "\(node.name) is the last cman node. Once it stops, you cannot roll back."
-        let remedy = "Test every service, then run \(DriverOutcome.commandOfConsent)."
+        let cost = later.isEmpty ? "" : " That stops \(Phrase.list(later)) until \(node.name) is upgraded."
+        let remedy = "Test every service, then run \(DriverOutcome.commandOfConsent).\(cost)"
         return .held(.pointOfNoReturn, summary, node: node.name, remedy: remedy)
     }
 
@@ -110,6 +130,7 @@ extension CmanMethod: MethodAdvice {
             let names = Phrase.list(driver.untried)
             outcome.notes.append("Not checked: whether clients can use \(names). \(noRequest)")
         }
+        if sendsRequests { outcome.notes += (site.load() as RequestHistory).notes }
         if let shift = shiftedVotes(in: nil), !shift.quorumDependsOn.isEmpty {
             outcome.notes.append("The votes stay shifted until the next command: \(shift.summary).")
         }

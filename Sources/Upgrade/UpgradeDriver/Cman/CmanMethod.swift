@@ -93,6 +93,8 @@ final class CmanMethod: MethodProcedure {
                 throw try keepServices(of: index, after: failure) ?? failure
             }
         case .handBack(let index) where !isRollingBack:
+            // The administrator has to learn of that, but not at the price of a service that is down.
+            guard !cman.handovers.indices.contains(where: state.awaitsRecovery) else { return try runReturn(index) }
             throw try handBack(index, after: DriverOutcome(.failed, "An earlier handover was being undone."))
         case .handBack(let index): try runReturn(index)
         case .visit(let node, let purpose) where progress.visit == nil:
@@ -107,11 +109,17 @@ final class CmanMethod: MethodProcedure {
     /// Says exactly what has been checked. An open port is no served client.
     private func reportHandover(_ index: Int) {
         let owners = driver.lastOpening?.snapshot.cman?.owners ?? [:]
+        let verdicts = sendsRequests ? (site.load() as RequestHistory).verdicts : [:]
         for service in state.services(of: [index]) {
             guard let owner = owners[service.name] else { continue }
             let ports = driver.checkedAddresses.filter { $0.service == service.name }.flatMap(\.ports)
             let evidence = ports.isEmpty ? ["its monitors pass"] : ports.map(\.evidence)
-            let request = sendsRequests ? "The hook serving has succeeded" : "No request was tried"
+            let request =
+                switch verdicts[service.name] {
+                case .served: "The hook serving has succeeded"
+                case .excused: "The hook serving has failed"
+                case .skipped, nil: "No request was tried"
+                }
             let text = "runs \(service.name): \(Phrase.shortList(evidence)). \(request)"
             site.report(DriverEvent(event: .notice, time: site.now, node: owner, text: text))
             driver.testStarts.forget(service.name, on: owner)
@@ -185,6 +193,11 @@ final class CmanMethod: MethodProcedure {
     /// The last gate of the last node has seen every service, but each only on one node.
     func verify() throws {
         try failBack()
+        // No later gate would ask about a service whose recovery has gone on without the hook.
+        if sendsRequests, !(site.load() as RequestHistory).unproven.isEmpty {
+            try driver.announce(Step(.verifyService))
+            try driver.waitForGate(GateDefinition(.next, [.servingBeforeStop()]))
+        }
         if options.testsFailover { try testFailover() }
     }
 
@@ -213,6 +226,10 @@ final class CmanMethod: MethodProcedure {
         driver.options.isRollback = true
         try claimServicesOfFencedNodes()
         try driver.visitToRollBack(for: name)
+        guard progress.visit?.purpose != .rollback, state.journal.handover == nil, let text = rebootsOfRollback else {
+            return
+        }
+        site.report(DriverEvent(event: .notice, time: site.now, text: text))
     }
 
     func rollbackPhase(of name: String?) throws -> Phase? {
@@ -222,9 +239,9 @@ final class CmanMethod: MethodProcedure {
             let summary =
                 "A rollback without \(Phrase.list(lost.sorted())) is unsafe: "
                 + "a node with an outdated cluster.conf could boot, and run the services too."
-            throw DriverOutcome(.failed, summary, remedy: Self.returnOfFencedNode)
+            throw DriverOutcome(.failed, summary, remedy: Self.instructions(forFenced: lost.sorted()))
         }
-        return state.rollbackPhase
+        return state.rollbackPhase(preferring: Set(driver.outageRecord.outages.map(\.resource)))
     }
 
     /// Each phase of the rollback ends with a gate, but a shift of the votes may follow that.

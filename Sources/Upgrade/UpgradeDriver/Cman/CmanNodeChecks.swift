@@ -130,14 +130,13 @@ extension CmanSnapshot {
         }
     }
 
-    /// cman reads the addresses for udpu only when it starts (cman/daemon/cman-preconfig.c:372@rhel6).
-    func cmanMembership(of node: UpgradePlan.Node) -> [DriverFinding] {
+    func cmanMembership(of node: UpgradePlan.Node, site: any UpgradeSite) -> [DriverFinding] {
         let found = membership(of: state.oldNodes + [node])
-        let isAlone = survey.cman[node.name]?.membership?.members.count == 1
-        guard !found.isEmpty, isAlone, state.cman.generation == .corosync else { return found }
-        let text =
-            "its cman finds no other node, so it stays out of the fence domain: check its network and firewall. "
-            + "Over udpu, each old node that has started cman since \(node.name) left must be rebooted first"
+        guard !found.isEmpty, let own = survey.cman[node.name]?.membership else { return found }
+        let strangers = UnicastMembers(sides: self, site: site).findings(aboutLonely: node.name)
+        guard strangers.isEmpty else { return strangers }
+        guard own.members.count == 1, state.cman.generation == .corosync else { return found }
+        let text = "its cman finds no other node, so it stays out of the fence domain: check its network and firewall"
         return [DriverFinding(.notJoined, node: node.name, text).lasting(Self.joinTime)]
     }
 

@@ -12,11 +12,12 @@ extension CmanState {
         return nextNode.map { .visit($0, progress.visit?.purpose ?? .upgrade) }
     }
 
-    /// The same for a rollback, which mirrors the upgrade.
-    var rollbackPhase: Phase? {
+    /// The same for a rollback, which mirrors the upgrade, except that the services which are `down` go first.
+    func rollbackPhase(preferring down: Set<String> = []) -> Phase? {
         if let visited, journal.handover == nil { return .visit(visited, .rollback) }
         let due = journal.released.filter { cman.handovers[$0].position >= upgradedNodes.count }
-        if let index = journal.handover?.index ?? due.max() { return .handBack(index) }
+        let urgent = due.filter { services(of: [$0]).contains { down.contains($0.name) } }
+        if let index = journal.handover?.index ?? urgent.max() ?? due.max() { return .handBack(index) }
         return upgradedNodes.last.map { .visit($0, .rollback) }
     }
 

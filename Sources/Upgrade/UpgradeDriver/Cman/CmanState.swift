@@ -29,7 +29,8 @@ struct CmanState {
         if let current = journal.handover { return current.index }
         let pending = cman.handovers.indices.filter { !journal.released.contains($0) }
         guard visited == nil else { return mayRescueDuringVisit ? pending.first(where: needsRescue) : nil }
-        return pending.first { cman.handovers[$0].position <= progress.upgraded.count || needsRescue($0) }
+        return pending.first(where: awaitsRecovery)
+            ?? pending.first { cman.handovers[$0].position <= progress.upgraded.count || needsRescue($0) }
     }
 
     /// Whether no cman runs once `node` has left. The nodes after it may be fenced.

@@ -57,9 +57,7 @@ struct FileMove {
             guard let finding = files.temporaryData(of: service.name) else { continue }
             if holder(of: (service, files)).map({ isPresent($0.host) }) == true { try requireWaiver(of: finding) }
         }
-        for subject in subjects where subject.files.hasData {
-            if let holder = holder(of: subject), !isPresent(holder.host) { try offerLastCopy(of: subject, holder) }
-        }
+        try offerLastCopies(of: subjects)
         if isHandover { try updateUpgradedNodes(for: subjects) }
         for subject in subjects {
             guard let holder = holder(of: subject), isPresent(holder.host) else { continue }
@@ -109,6 +107,9 @@ struct FileMove {
                 isStopVerified = true
             }
             holder.isSaved = false
+            try driver.recordWaivers(
+                of: subject.files.commonTrees.map { $0.finding(waivedBy: method.options.accepted) }
+            )
             if mustWait {
                 holder.isSaved = try attempt(subject, from: holder, on: holder.host.node, isRequired: true) {
                     try records.saveFiles(of: subject.service.name, from: holder.host)
@@ -117,7 +118,7 @@ struct FileMove {
                 holder.receivers = try copy(subject, from: holder, to: receivers, isLast: true)
             } else if !receivers.allSatisfy(holder.receivers.contains) {
                 // Otherwise it was lost only after its last copy.
-                try offerLastCopy(of: subject, holder)
+                if let offer = lastCopy(of: subject, holder) { try requireWaiver(of: offer) }
                 if let former = formerHolder(of: subject, insteadOf: holder) {
                     holder.receivers = try [former.host] + copy(subject, from: former, to: receivers, isLast: true)
                 } else if isHandover, !holder.host.isNew {
@@ -264,12 +265,28 @@ struct FileMove {
         return holder.host.isNew || former.seenAt > subject.files.recordedAt ?? 0 ? former : nil
     }
 
+    /// The other services that are down are asked about too, so that one answer brings them all back.
+    private func offerLastCopies(of subjects: [Subject]) throws {
+        func offers(_ subjects: [Subject]) -> [DriverFinding] {
+            subjects.filter(\.files.hasData).compactMap { subject in
+                holder(of: subject).flatMap { isPresent($0.host) ? nil : lastCopy(of: subject, $0) }
+            }
+        }
+        let own = offers(subjects)
+        guard !own.allSatisfy(method.options.accepted.covers) else { return try driver.recordWaivers(of: own) }
+        let others = (isHandover ? state.oldServices.filter(state.isOrphaned) : []).compactMap { service in
+            ((try? records.localFiles(of: service.name)) ?? nil).map { (service, $0) }
+        }
+        let open = (own + offers(others)).distinct.filter { !method.options.accepted.covers($0) }
+        throw driver.failure(at: nil, step.node, open)
+    }
+
     /// For a holder that is fenced, or has been reinstalled.
-    private func offerLastCopy(of subject: Subject, _ holder: FileHolder) throws {
+    private func lastCopy(of subject: Subject, _ holder: FileHolder) -> DriverFinding? {
         let (name, node) = (subject.service.name, holder.host.node)
         let isFenced = state.journal.fencedNodes.contains(node)
         let isFinal = !isFenced && !holder.host.isNew && subject.files.isRecordFinal
-        guard !isFinal, !receivers(of: subject.service).isEmpty else { return }
+        guard !isFinal, !receivers(of: subject.service).isEmpty else { return nil }
         let isInRecord = isHandover && !holder.host.isNew
         let time = formerHolder(of: subject, insteadOf: holder)?.seenAt ?? (isInRecord ? subject.files.recordedAt : nil)
         let copy =
@@ -277,9 +294,7 @@ struct FileMove {
             ?? "the other nodes have only their own files, of an unknown age"
         let text = "\(isFenced ? "is fenced, and has" : "had") the latest local files of \(name), and \(copy)"
         let lead = ": to start the service without the later changes, pass"
-        try requireWaiver(
-            of: DriverFinding(.nodeLost, node: node, text).offering(.recorded, of: "last-copy-of-\(name)", lead)
-        )
+        return DriverFinding(.nodeLost, node: node, text).offering(.recorded, of: "last-copy-of-\(name)", lead)
     }
 
     private static func age(_ seconds: Double) -> String {
@@ -377,7 +392,8 @@ struct FileMove {
     private func report(_ update: FileUpdate, from source: String, on node: String) {
         if !update.written.isEmpty {
             let former = update.keeping.isEmpty ? "" : "; the former files are in \(Phrase.list(update.keeping))"
-            report("updated \(Phrase.shortList(update.written)) from \(source)\(former)", on: node)
+            let text = "updated \(Phrase.shortList(update.written)) from \(source)\(former)"
+            site.report(.detail(text.visible, on: node, at: site.now))
         }
         if let left = update.leftBehind, !left.isEmpty {
             report("has not got \(Phrase.shortList(left)) from \(source), as you have accepted", on: node)

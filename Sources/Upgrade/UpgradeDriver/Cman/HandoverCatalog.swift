@@ -112,10 +112,6 @@ extension Check {
 
     static let greetings = ports.variant(phase: .probe) { try $0.handover.wrongGreetings() }
 
-    static let servingAfterHandover = serving.variant {
-        try $0.ask(.serving, about: $0.handover.owners).map { $0.lasting(HandoverChecks.servingTime) }
-    }
-
     // MARK: The rollback
 
     package static let convertedData = Check(

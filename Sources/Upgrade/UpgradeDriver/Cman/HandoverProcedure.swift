@@ -53,7 +53,9 @@ struct HandoverProcedure {
         } else {
             steps.append(start)
         }
-        steps.append(step(.monitorService, actions: [.wait(trial(on: .new))] + files(.settle, to: .new)))
+        steps.append(
+            step(.monitorService, actions: [.wait(trial(on: .new, canGoBack: true))] + files(.settle, to: .new))
+        )
         // rgmanager forgets `disabled` when it loses quorum, so that lasts only once the service is removed.
         return steps.filter { step in
             switch step.id {
@@ -176,13 +178,21 @@ struct HandoverProcedure {
             + services.flatMap { setRole(of: $0.group, to: enabled.contains($0.name) ? "Started" : "Stopped") }
     }
 
-    func trial(on side: ClusterSide) -> GateDefinition {
+    /// With `canGoBack`, a failure returns the services to the side that they have left.
+    func trial(on side: ClusterSide, canGoBack: Bool = false) -> GateDefinition {
+        // Another service is down until this handover has ended.
+        let isUrgent = state.cman.handovers.indices.contains { $0 != index && state.awaitsRecovery($0) }
         var checks: [Check] = [side == .new ? .monitored : .startedByRgmanager]
-        if state.plan.hasPorts { checks.append(side == .new ? .portsOnTrial : .portsAfterReturn) }
-        if !state.addressesThatGreet(of: services).isEmpty { checks.append(.greetings) }
-        if hooks.contains(.serving) { checks.append(.servingAfterHandover) }
+        if canGoBack || !isUrgent {
+            if state.plan.hasPorts { checks.append(side == .new ? .portsOnTrial : .portsAfterReturn) }
+            if !state.addressesThatGreet(of: services).isEmpty { checks.append(.greetings) }
+        }
+        if hooks.contains(.serving) {
+            let hasWayBack = canGoBack && !services.contains(where: state.lacksOldNode)
+            checks.append(.servingAfterMove(of: services, canGoBack: hasWayBack))
+        }
         var trial = gate(side == .new ? .trial : .recover, checks + state.oneOwner)
-        trial.duration = .settle
+        if canGoBack || !isUrgent { trial.duration = .settle }
         return trial
     }
 

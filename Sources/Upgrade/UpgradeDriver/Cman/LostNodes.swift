@@ -4,8 +4,9 @@ import UpgradeModel
 
 /// `--fence` and `--confirm-fenced` while the cluster has two sides.
 extension CmanMethod {
-    static let returnOfFencedNode =
-        "Boot a fenced node without cman and rgmanager, and repeat the command, which updates its cluster.conf."
+    static func instructions(forFenced nodes: [String]) -> String {
+        "Boot \(Phrase.list(nodes)) without cman and rgmanager, and repeat the command, which updates cluster.conf there."
+    }
 
     func proceed(without lost: String) throws -> DriverOutcome? {
         let hold = state.journal.fencedNodes.contains(lost) ? nil : try giveUp(lost)
@@ -50,7 +51,7 @@ extension CmanMethod {
         let rule =
             isUpgraded
             ? "must not start Pacemaker once a rollback has begun."
-            : "its old system must not start cman. \(Self.returnOfFencedNode)"
+            : "its old system must not start cman before a run of the driver has updated its cluster.conf."
         entry.warnings = ["\(lost) was fenced, and \(rule)"] + [warning].compactMap(\.self)
         try driver.record(entry, "is confirmed as fenced")
         // A fenced with quorum has made its attempt. That is not known if it still had the node as a member.

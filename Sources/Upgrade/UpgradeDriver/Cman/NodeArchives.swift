@@ -176,15 +176,19 @@ private struct Archiving {
 
     private func take(into archives: any NodeArchives, after full: NodeArchive?) throws -> [DriverFinding] {
         let base = full.flatMap { gaps($0.summary.unreadable).allSatisfy { accepted.covers($0) } ? $0 : nil }
-        report("archiving the files of its \(subject.system.rawValue) system that no package could restore")
+        report(
+            "archiving the files of its \(subject.system.rawValue) system that no package could restore",
+            isDetail: true
+        )
         var reportedAt = site.now
         let archive = try archives.take(subject, after: base) { bytes in
             guard site.now - reportedAt >= Self.secondsBetweenReports else { return }
             reportedAt = site.now
-            report("has sent \(NodeArchive.size(bytes)) of its archive")
+            report("has sent \(NodeArchive.size(bytes)) of its archive", isDetail: true)
         }
         let parts = (archive.summary.isSupplement ? [base].compactMap(\.self) : []) + [archive]
-        report(NodeArchive.directions(to: parts))
+        // The request to reinstall an old system repeats this.
+        report(NodeArchive.directions(to: parts), isDetail: isOld && !site.hooks.contains(.upgradeSystem))
         return (parts.map(\.summary.unreadable) + [archive.summary.unsettled]).flatMap(gaps)
     }
 
@@ -209,8 +213,8 @@ private struct Archiving {
             .offering(.archived, of: node, "; to give its files up, pass")
     }
 
-    private func report(_ text: String) {
-        site.report(DriverEvent(event: .notice, time: site.now, node: node, text: text.visible))
+    private func report(_ text: String, isDetail: Bool = false) {
+        site.report(DriverEvent(event: .notice, time: site.now, node: node, text: text.visible, isDetail: isDetail))
     }
 }
 

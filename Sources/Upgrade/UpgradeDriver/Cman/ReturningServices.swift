@@ -113,24 +113,21 @@ extension CmanMethod {
 
     private func wayOut(of sides: CmanSnapshot) -> String? {
         let down = sides.missingServices(expendable: options.expendable).map(\.absence.name)
+        // Neither a start there nor a return can work without it.
+        if let node = state.newNodes.first(where: { sides.survey[$0.name]?[.pacemaker].isActive == false }),
+            state.services(of: state.journal.released).contains(where: { down.contains($0.name) })
+        {
+            return Self.instruction(
+                "Pacemaker has stopped, so run",
+                on: node.name,
+                [["systemctl", "start", "pacemaker"]]
+            )
+        }
         guard let current = state.journal.handover,
             state.services(of: [current.index]).contains(where: { down.contains($0.name) })
         else {
-            if let failed = cman.services.first(where: { down.contains($0.name) && sides.holds(.hasFailed($0.name)) }) {
-                let name = Shell.word(cman.toolName(of: failed))
-                let start = state.journal.relocations[failed.name] == nil ? " and `clusvcadm -e \(name)`" : ""
-                return "Starting \(failed.name) is unsafe, because its stop has failed. Stop what is left of it, "
-                    + "then run `clusvcadm -d \(name)`\(start) on an old node."
-            }
-            if let moving = down.first(where: { state.journal.relocations[$0] != nil }) {
-                return "Starting \(moving) by hand is unsafe, because it could run twice, or without its local files."
-            }
-            let stopped = cman.services.filter { down.contains($0.name) && sides.holds(.isStopped($0.name)) }
-            let commands = stopped.map { Shell.line(["clusvcadm", "-e", cman.toolName(of: $0)]) }
-            guard !commands.isEmpty else { return nil }
-            return (["To start the services, run as root on an old node:"] + commands.map { "    \($0)" }).joined(
-                separator: "\n"
-            )
+            let lines = cman.services.filter { down.contains($0.name) }.compactMap { wayOut(for: $0, on: sides) }
+            return lines.isEmpty ? nil : lines.joined(separator: "\n")
         }
         let names = cman.handovers[current.index].names
         let isSound = sides.cluster.nodesWithDC().first?.pacemaker.failures.isEmpty == true
@@ -142,6 +139,47 @@ extension CmanMethod {
         guard !state.oldNodes.isEmpty else { return "No old node is left, so only the repair can bring \(names) back." }
         return
             "Starting \(names) by hand is unsafe until this is fixed, because both sides could then use the same data."
+    }
+
+    /// For a service that is down, and in no handover.
+    private func wayOut(for service: CmanPlan.Service, on sides: CmanSnapshot) -> String? {
+        let isNew = state.services(of: state.journal.released).contains { $0.name == service.name }
+        let hosts = (isNew ? state.newNodes : state.oldNodes).map(\.name).filter(service.nodes.contains)
+        guard let anyHost = hosts.last else {
+            return isNew || !state.hasNewNode(service)
+                ? "No node that may run \(service.name) is in the cluster, so it stays down until one is."
+                : "No old node may run \(service.name), so only its handover can bring it back."
+        }
+        // The node that ran it has its local files.
+        let node = history.lastNode(of: service.name).flatMap { hosts.contains($0) ? $0 : nil } ?? anyHost
+        let isMoving = state.journal.relocations[service.name] != nil || mayBeMoving(service.name)
+        guard !isNew else {
+            guard !isMoving, let report = sides.cluster.nodesWithDC().first?.report, sides.cluster.failedStops.isEmpty
+            else { return nil }
+            let resource = "--resource=\(service.group)"
+            guard report.enabledResources?.isSuperset(of: service.resources) == false else {
+                let lead = "To start \(service.name), repair it, and run"
+                return Self.instruction(lead, on: node, [["crm_resource", "--cleanup", resource]])
+            }
+            let role = ["--meta", "--set-parameter=target-role", "--parameter-value=Started"]
+            return Self.instruction("To start \(service.name), run", on: node, [["crm_resource", resource] + role])
+        }
+        let name = cman.toolName(of: service)
+        let start = isMoving ? [] : [["clusvcadm", "-e", name, "-m", node]]
+        if sides.holds(.hasFailed(service.name)) {
+            let lead =
+                "Starting \(service.name) is unsafe, because its stop has failed. Stop what is left of it, and then run"
+            return Self.instruction(lead, on: node, [["clusvcadm", "-d", name]] + start)
+        }
+        guard !isMoving else {
+            return "Starting \(service.name) by hand is unsafe, because it could run twice, or without its local files."
+        }
+        return sides.holds(.isStopped(service.name))
+            ? Self.instruction("To start \(service.name), run", on: node, start) : nil
+    }
+
+    private static func instruction(_ lead: String, on node: String, _ commands: [[String]]) -> String {
+        (["\(lead) as root on \(node):"] + commands.map { "    \(Shell.line($0))" }).joined(separator: "\n")
     }
 
     private func undoing(_ failure: DriverOutcome, of index: Int, by steps: () throws -> Void) throws -> DriverOutcome {

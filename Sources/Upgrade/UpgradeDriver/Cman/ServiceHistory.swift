@@ -42,6 +42,8 @@ struct ServiceHistory: PlanRecord {
 
     func newHosts(of service: String) -> Set<String> { hosts?[service] ?? [] }
 
+    func lastNode(of service: String) -> String? { sightings[service]?.node }
+
     func lastSeen(_ service: String) -> Double? { sightings[service]?.time }
 
     private mutating func update(_ service: String, to current: Sighting?, at now: Double) {

@@ -180,8 +180,8 @@ extension Check {
     static let joinedCman = Check(
         "joined-cman",
         requires: "the node has joined cman",
-        remedy: "Correct the node's network or firewall"
-    ) { try $0.sides.cmanMembership(of: $0.node) }
+        remedy: "Let the node reach the other old nodes"
+    ) { try $0.sides.cmanMembership(of: $0.node, site: $0.site) }
 
     /// The services that have waited for the node.
     static let resumed = servicesRun.variant {

@@ -4,20 +4,26 @@ import UpgradeModel
 
 /// The checks of the two sides, and of the bridge between them.
 extension CmanSnapshot {
-    private static let noCman = DriverFinding(.cman, "cman does not run: start it")
+    /// For how many seconds a node that answers may still be starting cman.
+    private static let bootTime = 60.0
     /// For how many seconds a change of the quorum may take to reach every member.
     static let quorumLag = 90.0
 
     static func noList(in report: CmanReport) -> DriverFinding {
         let cause = report.clustatFailure.map { " (\($0))" } ?? ""
-        let remedy = "check that rgmanager runs, and the node's load"
+        let remedy = "run `/etc/init.d/rgmanager start` if that has stopped, or else check the node's load"
         return DriverFinding(Problem(.unknown, "`clustat -x` has given no list of services\(cause): \(remedy)"))
     }
 
     /// Why `nodes` are not one quorate cman cluster.
     func membership(of nodes: [UpgradePlan.Node]) -> [DriverFinding] {
-        findings(on: nodes) { report in
-            guard let membership = report.membership else { return [Self.noCman] }
+        let stopped = nodes.filter { survey.cman[$0.name].map { $0.membership == nil && !$0.isBusy } == true }
+        // What the other nodes would report only follows from that.
+        guard stopped.isEmpty else {
+            return findings(on: nodes) + stopped.map(absenceOfCman)
+        }
+        return findings(on: nodes) { report in
+            guard let membership = report.membership else { return [] }
             guard membership.isSettled else { return [DriverFinding(.cman, "cman is in a transition: wait for it")] }
             if let name = state.journal.fencedNodes.sorted().first(where: { membership.members[$0] != nil }) {
                 let text =
@@ -37,6 +43,13 @@ extension CmanSnapshot {
             let text = "cman has \(membership.votes) of the \(membership.quorum) votes that it needs: \(remedy)"
             return [DriverFinding(Problem(.noQuorum, text))]
         }
+    }
+
+    /// The driver itself starts the cman of the node that it visits.
+    private func absenceOfCman(on node: UpgradePlan.Node) -> DriverFinding {
+        let commands = state.cman[node].scripts.map { "\($0.path) start" }.joined(separator: " && ")
+        let remedy = state.oldNodes.contains(node) ? "run `\(commands)`" : "read its log"
+        return DriverFinding(.cman, node: node.name, "cman does not run: \(remedy)").lasting(Self.bootTime)
     }
 
     /// Also whether each rgmanager knows the services, and whether anything uses locks that the new side cannot see.
@@ -77,15 +90,17 @@ extension CmanSnapshot {
 
     /// Why cman might need more than a majority of `votes`.
     func excessQuorum(over votes: Int) -> [DriverFinding] {
-        findings(on: state.oldNodes) { report in
-            guard let cman = report.membership else { return [Self.noCman] }
-            guard cman.expectedVotes > votes || cman.quorum > votes / 2 + 1 else { return [] }
-            // RHEL 5 counts a node that has left until its token timeout.
-            let text =
-                "cman has a quorum of \(cman.quorum), with expected votes of \(cman.expectedVotes): "
-                + "if that lasts, run `cman_tool expected -e \(votes)` there"
-            return [DriverFinding(Problem(.noMargin, text)).lasting(Self.quorumLag)]
-        }
+        let stopped = state.oldNodes.filter { survey.cman[$0.name].map { $0.membership == nil } == true }
+        return stopped.map(absenceOfCman)
+            + findings(on: state.oldNodes) { report in
+                guard let cman = report.membership else { return [] }
+                guard cman.expectedVotes > votes || cman.quorum > votes / 2 + 1 else { return [] }
+                // RHEL 5 counts a node that has left until its token timeout.
+                let text =
+                    "cman has a quorum of \(cman.quorum), with expected votes of \(cman.expectedVotes): "
+                    + "if that lasts, run `cman_tool expected -e \(votes)` there"
+                return [DriverFinding(Problem(.noMargin, text)).lasting(Self.quorumLag)]
+            }
     }
 
     /// Why `nodes` are not one healthy Pacemaker cluster. It ignores the states of all others, unless they are unclean.
@@ -94,7 +109,9 @@ extension CmanSnapshot {
         return cluster.findings(on: nodes) { node, report in
             var observation = report.observed
             guard var pacemaker = observation.pacemaker.value else {
-                let stopped = DriverFinding(Problem(.pacemakerStopped, "Pacemaker does not run: start it"))
+                let stopped = DriverFinding(
+                    Problem(.pacemakerStopped, "Pacemaker does not run: run `systemctl start pacemaker`")
+                )
                 return [observation.pacemaker.reason.map { .unknown("Pacemaker", because: $0) } ?? stopped]
             }
             pacemaker.nodes.removeAll { !names.contains($0.name) && $0.state != .unclean }

@@ -167,7 +167,8 @@ extension CmanMethod {
         let directory = Shell.word(records.directory(of: node.name))
         return (
             files,
-            "Copy \(directory) to the new system, read its prepare.sh, and run that with sh as root.\n"
+            "Copy \(directory) to the new system, and run its prepare.sh with sh as root. Write your own repairs into "
+                + "site.sh in the plan's directory.\n"
         )
     }
 }

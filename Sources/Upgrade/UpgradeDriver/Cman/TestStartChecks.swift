@@ -27,6 +27,9 @@ final class TestStartResults {
     /// The same for people, with one sentence for the services that have the same result.
     var digest: [String] { sentences(merging: true) }
 
+    /// Those of `digest` that say what has passed.
+    var passes: [String] { digest.filter { !$0.hasPrefix("Not ") } }
+
     private func sentences(merging: Bool) -> [String] {
         struct Outcome: Hashable {
             var service: String
@@ -102,7 +105,7 @@ struct TestStartChecks {
         }
         let began = site.now
         func report(_ text: String, on node: String) {
-            site.report(DriverEvent(event: .notice, time: site.now, node: node, text: text))
+            site.report(.detail(text, on: node, at: site.now))
         }
         for node in nodes { report("start \(service.name) in isolation, as a test", on: node) }
         var groups: [TestStart.Group] = []

@@ -30,6 +30,22 @@ extension CmanState {
         hasOldNode(service) && !oldNodes.contains { service.nodes.contains($0.name) }
     }
 
+    func lacksOldNode(_ service: CmanPlan.Service) -> Bool { !hasOldNode(service) || isOrphaned(service) }
+
+    /// Whether a service is down that this handover would bring back now.
+    func awaitsRecovery(_ handover: Int) -> Bool {
+        !journal.released.contains(handover)
+            && services(of: [handover]).contains {
+                lacksOldNode($0) && hasNewNode($0) && enabledServices.contains($0.name)
+            }
+            && (cman.handovers[handover].position <= progress.upgraded.count || needsRescue(handover))
+    }
+
+    /// Whether a handover only brings services back, and stops none.
+    func isRecovery(_ handover: Int) -> Bool {
+        awaitsRecovery(handover) && !storage(of: handover).hasLocks && services(of: [handover]).allSatisfy(lacksOldNode)
+    }
+
     /// Whether a handover comes early, because a service would have no old node during the next visit.
     func needsRescue(_ handover: Int) -> Bool {
         // Beside the bridge, the ring needs a majority of all nodes.

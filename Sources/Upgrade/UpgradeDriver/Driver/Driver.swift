@@ -260,7 +260,8 @@ package final class Driver {
                 node: entry.node,
                 step: entry.step,
                 state: entry.state,
-                text: text
+                text: text,
+                isDetail: isRoutine(entry.step)
             )
         )
         noteExposure()

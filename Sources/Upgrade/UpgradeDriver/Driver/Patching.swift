@@ -14,7 +14,7 @@ extension Driver {
             for node in nodes where survey[node.name]?.system.isRelease(release) == true { try skip(node) }
         }
         guard plan.skipsIdleNodes, site.hooks.contains(.check) else { return }
-        let results = site.consult(.check, about: nodes, standby: nil, timeout: options.timeout)
+        let results = site.consult(.check, about: nodes, services: [:], standby: nil, timeout: options.timeout)
         for (node, result) in zip(nodes, results) {
             if case .succeeded(let output) = result, plan.hasNothingToDo(output) {
                 try skip(node, warnings: output.warnings)

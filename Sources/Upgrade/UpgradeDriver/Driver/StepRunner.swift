@@ -28,6 +28,7 @@ extension Driver {
 
     func announce(_ step: Step) throws {
         currentStep = StepStatus(step: step.id, node: step.node?.name, state: .running, time: site.now)
+        if options.isRollback { currentStep?.isRollback = true }
         try site.save(currentStep)
     }
 

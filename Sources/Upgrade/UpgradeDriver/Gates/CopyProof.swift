@@ -30,7 +30,7 @@ struct CopyProof {
         guard canAskHook(without: away) else {
             return mayBePromoted(without: plan.ban(of: copy).setting) ? .switchover : nil
         }
-        switch site.consult(.healthy, about: [node], standby: away, timeout: options.timeout)[0] {
+        switch site.consult(.healthy, about: [node], services: [:], standby: away, timeout: options.timeout)[0] {
         case .succeeded: return nil
         case .failed(let text), .running(let text): return .hookFails(text)
         }

@@ -48,14 +48,14 @@ extension GateEvaluation {
         return down.isEmpty ? [] : [finding]
     }
 
-    func application(on node: UpgradePlan.Node) throws(DriverFinding) -> [DriverFinding] {
+    func application(on node: UpgradePlan.Node) throws -> [DriverFinding] {
         let isInService = snapshot.progress.nodeInStandby == nil || snapshot.progress.visit?.isInService == true
         guard !isInService else { return ask(.healthy, about: [node]) }
         let isAsked = snapshot.plan.healthyKnowsStandby && !options.accepted.contains(.applicationInStandby)
         return isAsked ? try applicationInStandby() : []
     }
 
-    func applicationInStandby() throws(DriverFinding) -> [DriverFinding] {
+    func applicationInStandby() throws -> [DriverFinding] {
         try askInStandby(.healthy).map { failure in
             var failure = failure
             failure.text += "; if it cannot succeed while a node is in standby, pass --accept healthy-in-standby"
@@ -94,17 +94,28 @@ extension GateEvaluation {
     }
 
     /// Asks `hook` about the nodes that have taken over from the one in standby.
-    func askInStandby(_ hook: Hook) throws(DriverFinding) -> [DriverFinding] {
-        guard let instances = snapshot.instances else { throw snapshot.noDC }
+    func askInStandby(_ hook: Hook) throws -> [DriverFinding] {
+        let services = try servicesUnderPacemaker()
         let peers = snapshot.plan.pacemakerPeers(of: gate.node)
-        let hosts = peers.filter { peer in instances.contains { $0.node == peer.name && $0.isService } }
+        let hosts = peers.filter { services[$0.name] != nil }
+        let nodes = hosts.isEmpty ? peers : hosts
         let timeout = max(Self.standbyHealthTimeout, options.settle)
         let standby = gate.keepsNode ? gate.node?.name : snapshot.progress.nodeInStandby
-        return ask(hook, about: hosts.isEmpty ? peers : hosts, standby: standby).map { $0.lasting(timeout) }
+        guard hook == .serving else { return ask(hook, about: nodes, standby: standby).map { $0.lasting(timeout) } }
+        let places = Dictionary(uniqueKeysWithValues: nodes.map { ($0.name, services[$0.name] ?? []) })
+        let moved = Set(snapshot.servicesOnTrial(without: gate.node))
+        return try request(places, standby: standby, hasMoved: true, counted: moved).map { $0.lasting(timeout) }
     }
 
-    func ask(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String? = nil) -> [DriverFinding] {
-        let results = site.consult(hook, about: nodes, standby: standby, timeout: options.timeout)
+    func ask(
+        _ hook: Hook,
+        about nodes: [UpgradePlan.Node],
+        services: [String: [String]] = [:],
+        standby: String? = nil,
+        timeout: Double? = nil
+    ) -> [DriverFinding] {
+        let timeout = timeout ?? options.timeout
+        let results = site.consult(hook, about: nodes, services: services, standby: standby, timeout: timeout)
         return zip(nodes, results).compactMap { node, result in
             switch result {
             case .succeeded: nil

@@ -32,8 +32,14 @@ package protocol UpgradeSite {
     func call(_ hook: Hook, for node: UpgradePlan.Node, run: HookRun, timeout: Double, watch: () -> Void) -> HookResult
     func state(ofRun run: String) -> HookRunState
     /// Runs a hook that only answers a question for all of `nodes` at once, and kills it at `timeout`. `standby` is the
-    /// node that the driver has in standby.
-    func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult]
+    /// node that the driver has in standby, and `services` are those to test, by node.
+    func consult(
+        _ hook: Hook,
+        about nodes: [UpgradePlan.Node],
+        services: [String: [String]],
+        standby: String?,
+        timeout: Double
+    ) -> [HookResult]
     /// Nil if that file of the plan cannot be read.
     func text(of file: UpgradePlan.File) -> String?
     /// An empty record if none has been stored.

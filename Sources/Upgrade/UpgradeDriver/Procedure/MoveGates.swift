@@ -17,6 +17,7 @@ struct MoveGates {
         checks += replicas(without: node)
         if cman == nil, plan.isManaged(node) { checks.append(.takeover) }
         checks += fencing(without: node) + hook + (side == .new ? records(of: node) : [])
+        if cman?.journal.fencedNodes.contains(node.name) == false { checks += requests }
         // The administrator is asked last, when nothing else would hold the switchover up.
         return checks + (cman == nil && plan.isManaged(node) ? [.switchover] : [])
     }
@@ -34,12 +35,14 @@ struct MoveGates {
     func receiverIsReady(for index: Int) -> [Check] {
         guard let cman else { return [] }
         var checks: [Check] = [.cmanHealthy, side == .new ? .bothSidesHealthy : .newSideInReturn] + files
+        // A handover whose services are all down stops nothing, and has no reason to wait for the others.
+        if side == .new, !cman.isRecovery(index) { checks += baseline }
         // The test starts come first, because the other answers would age meanwhile.
-        if side == .new { checks += baseline + cman.oldNodesPresent(for: index) + [.testStart] + cman.tags }
+        if side == .new { checks += cman.oldNodesPresent(for: index) + [.testStart] + cman.tags }
         checks += replicas(of: index)
         checks += side == .new ? [.fitToTakeOver, .placeable, .newSideFences] : [.rgmanagerRuns, .agreesWithRgmanager]
         checks += cman.oneOwner + (cman.hasStorage(index) ? [.devicesKnown, .noCopies(on: side)] : []) + hook
-        if side == .new { checks += cman.recorded + cman.prepared }
+        if side == .new { checks += cman.recorded + cman.prepared + requests }
         // It comes last, so that nobody closes a database for a handover that another check refuses.
         return checks + plan.forPostgres(.collation(on: side))
     }
@@ -67,6 +70,9 @@ struct MoveGates {
         guard !plan.shippedHooks.contains(.healthy) else { return [] }
         return [cman == nil ? .applicationInRollback : .applicationInReturn]
     }
+
+    /// A rollback may be the remedy for a service that fails its requests.
+    var requests: [Check] { side == .new && hooks.contains(.serving) ? [.servingBeforeStop()] : [] }
 
     private var cman: CmanState? { plan.cman.map { CmanState(plan: plan, cman: $0, progress: progress) } }
     private var baseline: [Check] { cman?.baseline ?? (plan.hasPorts ? [.ports] : []) }

@@ -16,7 +16,13 @@ extension VisitProcedure {
         MoveGates(plan: plan, progress: progress, hooks: hooks, side: purpose == .rollback ? .old : .new)
     }
 
-    var firstGate: GateDefinition { leaveGate(if: purpose == .rollback ? .isNotYetOut : nil) }
+    var firstGate: GateDefinition {
+        var gate = leaveGate(if: purpose == .rollback ? .isNotYetOut : nil)
+        // The administrator is asked last.
+        let place = gate.checks.firstIndex(of: .switchover) ?? gate.checks.endIndex
+        if mayHarmServices { gate.checks.insert(contentsOf: moveGates.requests, at: place) }
+        return gate
+    }
 
     func leaveGate(if condition: Condition? = nil) -> GateDefinition {
         gate(.leave, moveGates.canSpare(node, mayBeLast: mayPassPointOfNoReturn), if: condition)

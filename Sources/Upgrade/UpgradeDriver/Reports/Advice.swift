@@ -57,6 +57,7 @@ extension Driver {
             node: node?.name,
             remedy: "\(preparation?.before ?? "")\(precaution)\(task)\(reboot). \(identity)\n"
                 + "\(preparation?.after ?? "")Then repeat the command with --system-done."
+                + (method.warningOfNextRun.map { "\n\($0)" } ?? "")
                 + cancellationAdvice
         )
     }

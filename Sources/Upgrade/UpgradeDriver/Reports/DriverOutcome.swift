@@ -114,10 +114,7 @@ package struct DriverOutcome: Error, Encodable, Sendable {
             [RedundancyGap.heading] + withoutRedundancy.map(\.cells),
         ]
         var remarks = notes
-        if let laterFindings, findingsFile != nil {
-            remarks.removeAll(where: Set(laterFindings.map(\.warningOfHandover)).contains)
-            remarks += ["", "These findings will stop a handover:"] + lines(for: laterFindings)
-        }
+        remarks.removeAll(where: Set((laterFindings ?? []).map(\.warningOfHandover)).contains)
         if !skipped.isEmpty { remarks.append("Nothing was to be installed on \(Phrase.commaList(skipped)).") }
         if let differences = packageDifferences, !differences.isEmpty {
             remarks.append("Packages whose versions differ between the nodes: \(differences.count).")
@@ -126,7 +123,8 @@ package struct DriverOutcome: Error, Encodable, Sendable {
         let ending =
             [summary] + lines(for: seen) + (remedy?.split(separator: "\n").map(String.init) ?? [])
         var blocks = tables.filter { $0.count > 1 }.map { TextTable.lines($0) }
-        blocks += [remarks, outages.map { "\($0.text)." } + ending].map { $0.map(\.visible) }
+        let later = laterFindings.map { ["These findings will stop a handover:"] + lines(for: $0) } ?? []
+        blocks += [remarks, outages.map { "\($0.text)." } + ending, later].map { $0.map(\.visible) }
         return blocks.filter { !$0.isEmpty }.map { "\n\($0.joined(separator: "\n"))\n" }.joined()
     }
 }
@@ -140,6 +138,8 @@ extension Interruption {
             switch (source, isObserved == false) {
             case (.ports, false): "\(time), at its ports"
             case (.ports, true): "unknown: about \(time), with a gap in the measurement"
+            case (.hook, false): "\(time), including the failures of the hook serving"
+            case (.hook, true): "at least \(time), including the failures of the hook serving"
             case (nil, false): "at most \(time)"
             case (nil, true): "unknown: \(time), plus the time to detect the failure"
             }
@@ -208,6 +208,10 @@ package struct DriverEvent: Encodable, Sendable {
         case notice
     }
 
+    private enum CodingKeys: CodingKey {
+        case event, time, node, step, state, text, gate, seen, since, until, checks, log
+    }
+
     package var event: Kind
     package var time: Double
     package var node: String?
@@ -224,6 +228,12 @@ package struct DriverEvent: Encodable, Sendable {
     package var checks: [Check]?
     /// With `output`: the file that has all of it.
     package var log: String?
+    /// Whether it only shows progress, and so needs no lasting line without `--verbose`.
+    package var isDetail = false
+
+    static func detail(_ text: String, on node: String?, at time: Double) -> DriverEvent {
+        DriverEvent(event: .notice, time: time, node: node, text: text, isDetail: true)
+    }
 
     package static func output(
         _ text: String,

@@ -17,8 +17,10 @@ package struct DryRun: Encodable, Sendable {
     /// With `--test-failover`.
     var cost: [String]?
     var missingSafeguards: [MissingSafeguard]?
+    var isOfOneService = false
 
     package var text: String {
+        guard !isOfOneService else { return (notes ?? []).map { "\($0.visible)\n" }.joined() }
         guard !steps.isEmpty else { return "No step remains.\n" }
         var lines = [
             "Dry run: nothing is changed. Before its first change to a node, `apply` writes \(NodePaths.lockOwner),",

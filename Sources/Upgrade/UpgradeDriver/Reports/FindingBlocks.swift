@@ -15,10 +15,11 @@ extension DriverOutcome {
     }
 
     func lines(for findings: [DriverFinding]) -> [String] {
-        guard let findingsFile, findings.contains(where: { $0.service != nil }) else {
-            return findings.map { "  \($0.sentence)" }
+        // While a service is down, nobody should have to look a waiver up.
+        guard let findingsFile, outages.isEmpty, findings.contains(where: { $0.service != nil }) else {
+            return findings.sentences.map { "  \($0)" }
         }
-        var lines = findings.filter { $0.service == nil }.map { "  \($0.sentence)" }
+        var lines = findings.filter { $0.service == nil }.sentences.map { "  \($0)" }
         let byService = Dictionary(grouping: findings.filter { $0.service != nil }) { $0.service ?? "" }
         for (service, own) in byService.sorted(by: { $0.key < $1.key }) {
             let nodes = Set(own.compactMap(\.node)).sorted()
@@ -38,4 +39,14 @@ extension DriverFinding {
     fileprivate var shortLines: [String] { brief ?? [text] }
 
     var warningOfHandover: String { "This will stop a handover. \(sentence)." }
+}
+
+extension [DriverFinding] {
+    /// One for all the nodes that have the same finding.
+    package var sentences: [String] {
+        var nodes = Dictionary(grouping: self, by: \.text).mapValues { $0.compactMap(\.node) }
+        return compactMap { finding in
+            nodes.removeValue(forKey: finding.text).map { ($0.isEmpty ? "" : "\(Phrase.list($0)): ") + finding.text }
+        }
+    }
 }

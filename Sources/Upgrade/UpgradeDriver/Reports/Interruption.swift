@@ -10,6 +10,8 @@ package struct Interruption: Codable, Sendable, Equatable {
 
     package enum Source: String, Codable, Sendable {
         case ports
+        /// For a part of the time, only the hook `serving` has shown it.
+        case hook
     }
 
     static let caveat = "Clients need their own time to reconnect"
@@ -36,6 +38,7 @@ package struct Interruption: Codable, Sendable, Equatable {
     fileprivate mutating func absorb(_ other: Interruption) {
         let total = other.start + other.seconds - start
         if total > seconds { source = source ?? other.source }
+        if other.source == .hook { source = .hook }
         seconds = max(seconds, total)
         end = end == nil || other.end == nil ? nil : start + seconds
         from = from ?? other.from

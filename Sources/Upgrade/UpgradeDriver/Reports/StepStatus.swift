@@ -13,6 +13,8 @@ package struct StepStatus: Codable, Sendable {
     var time: Double?
     /// Why it has failed, when a pending step applies, or which services it hands over.
     package var reason: String?
+    /// Set if the command was `rollback` in a move from cman.
+    var isRollback: Bool?
 
     /// Nil if the run has ended between two steps.
     func stopped(by outcome: DriverOutcome, at time: Double) -> StepStatus? {
@@ -21,7 +23,7 @@ package struct StepStatus: Codable, Sendable {
         }
         let reason = outcome.seen.isEmpty ? outcome.summary : outcome.seen.map(\.sentence).joined(separator: "; ")
         let state: State = outcome.outcome == .failed ? .failed : .waiting
-        return StepStatus(step: step, node: node, state: state, time: time, reason: reason)
+        return StepStatus(step: step, node: node, state: state, time: time, reason: reason, isRollback: isRollback)
     }
 }
 

@@ -38,7 +38,7 @@ extension Driver {
     private var pastVisits: [Visit] { (progress.completed + progress.abandoned).sorted { $0.number < $1.number } }
 
     /// A rollback withdraws the reminder to keep a node's new address, and a node that is back needs no keeping off.
-    private var warnings: [String] {
+    var warnings: [String] {
         var entries: [JournalEntry] = []
         for entry in progress.history {
             if entry.step == .restoreSystem { entries.removeAll { $0.step == .stage && $0.node == entry.node } }

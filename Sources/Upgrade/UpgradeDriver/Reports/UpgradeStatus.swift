@@ -190,6 +190,7 @@ extension Driver {
 
     /// The journal lacks a rollback whose first gate has not opened.
     private func isRefusedRollback(_ current: StepStatus) -> Bool {
+        if current.isRollback == true, current.state == .failed { return true }
         if current.step == .handBack { return progress.cman.handover == nil }
         guard current.step == .begin, let node = current.node, current.state == .failed else { return false }
         return progress.visit?.node == node || progress.upgraded.contains(node) && !progress.hasStarted(.detach)

@@ -28,6 +28,7 @@ package struct CmanRequest: Sendable, Equatable {
 extension Planner {
     func planCman() throws -> Result {
         var outlook: [String] = []
+        var finePrint: [String] = []
         var schedule = ""
         plan.method = request.method ?? .cutover
         do {
@@ -35,6 +36,7 @@ extension Planner {
             try planner.run()
             if !hasFailed {
                 outlook = planner.outlook
+                finePrint = planner.limitsOfStarts
                 schedule = planner.scheduleText
             }
         } catch let error as ConfigurationError {
@@ -45,7 +47,13 @@ extension Planner {
         details.outlook = outlook
         try directory.save(details)
         if !hasFailed { try directory.save(plan) }
-        return Result(plan: plan, report: UpgradeReport(of: findings), schedule: schedule, details: details)
+        return Result(
+            plan: plan,
+            report: UpgradeReport(of: findings),
+            schedule: schedule,
+            details: details,
+            finePrint: Set(finePrint)
+        )
     }
 }
 
@@ -292,8 +300,9 @@ final class CmanPlanner {
         // The need for a hook, such as convert-data, often shows only when the first node is upgraded.
         if plan.hooks == nil { planner.plan.hooks = planner.directory.ownHooksPath }
         if !planner.site.hooks.contains(.serving), !cman.services.isEmpty {
-            let remedy = "to let the driver send one after each handover, add a hook serving to \(plan.hooks ?? "")"
-            planner.note("hooks", "no request of a client will be tried", remedy: remedy)
+            let remedy =
+                "to let the driver send one before and after each handover, add a hook serving to \(plan.hooks ?? "")"
+            planner.note("hooks", "not checked: any request of a client", remedy: remedy)
         }
         if !planner.site.hooks.contains(.restoreSystem) {
             let remedy = "back each old system up after its cman has stopped"
@@ -311,14 +320,14 @@ final class CmanPlanner {
             let remedy = "check its spelling, unless it is for a later gate"
             planner.findings.append(.warn("\(waiver.option) matches no finding", remedy: remedy, about: "cluster"))
         }
-        planner.findings += unwaived.map { Finding(.critical, about: "cluster", $0.sentence) }
+        planner.findings += unwaived.sentences.map { Finding(.critical, about: "cluster", $0) }
         if let slowest = planner.site.slowestQuery(since: 0), slowest.seconds > plan.answerLifetime {
             let summary =
                 "\(slowest.text) on \(slowest.node) took \(elapsedTime(slowest.seconds)), too long for any gate"
             planner.findings.append(.warn(summary, remedy: "check its load, or raise --query-timeout", about: "nodes"))
         }
         guard unwaived.isEmpty else { return }
-        planner.findings += planner.driver.deviceFindings().map { Finding(.critical, about: "storage", $0.sentence) }
+        planner.findings += planner.driver.deviceFindings().sentences.map { Finding(.critical, about: "storage", $0) }
         let summary = "all \(plan.nodes.count) nodes have quorum, and each resource is active only where clustat has it"
         planner.findings.append(.ok(summary, about: "cluster"))
     }

@@ -104,9 +104,14 @@ extension CmanPlanner {
     }
 
     /// What was measured, and what follows from it for the pause and the rollback.
+    var limitsOfStarts: [String] {
+        cman.services.filter(\.wasRunning).compactMap { service in limits(of: service).map { "\(service.name): \($0)." }
+        }
+    }
+
     var measurementOutlook: [String] {
-        let lines = cman.services.filter(\.wasRunning).flatMap { service in
-            [limits(of: service), conversion(of: service)].compactMap(\.self).map { "\(service.name): \($0)." }
+        let lines = cman.services.filter(\.wasRunning).compactMap { service in
+            conversion(of: service).map { "\(service.name): \($0)." }
         }
         let databases = (cman.handovers.flatMap { $0.storage?.clones ?? [] } + cman.services).filter(
             \.hasMySQL
@@ -114,7 +119,7 @@ extension CmanPlanner {
         let warning =
             "another major version of MySQL or MariaDB changes the data when it starts. The service then no longer "
             + "returns to rgmanager automatically, even if that start fails, so back the data up before the handover"
-        return lines + databases.map { "\($0.name): \(warning)." }
+        return limitsOfStarts + lines + databases.map { "\($0.name): \(warning)." }
     }
 
     private func measured(_ planned: CmanPlan.Service) -> CmanPlan.Service {

@@ -67,7 +67,13 @@ extension Planner {
     private func askHooks() {
         for hook in plan.system == nil ? [Hook.healthy] : [.healthy, .check] where site.hooks.contains(hook) {
             progress("running the hook \(hook.rawValue) on \(Phrase.count(plan.nodes.count, "node"))")
-            let results = site.consult(hook, about: plan.nodes, standby: nil, timeout: Driver.Options().timeout)
+            let results = site.consult(
+                hook,
+                about: plan.nodes,
+                services: [:],
+                standby: nil,
+                timeout: Driver.Options().timeout
+            )
             let before = findings.count
             for (node, result) in zip(plan.order, results) {
                 switch result {
@@ -83,6 +89,13 @@ extension Planner {
             guard !findings[before...].contains(where: { $0.severity == .critical }) else { continue }
             findings.append(.ok("the hook \(hook.rawValue) succeeds on every node", about: "hooks"))
         }
+        guard site.hooks.contains(.serving), plan.hasPacemaker, plan.system != nil, !plan.accepted.contains(.serving),
+            !hasFailed
+        else { return }
+        progress("running the hook serving")
+        let failures = driver.requestFindings().sentences.map { Finding(.critical, about: "hooks", $0) }
+        findings +=
+            failures.isEmpty ? [.ok("the hook serving succeeds for the running services", about: "hooks")] : failures
     }
 
     /// Lists the updates that each node would install.

@@ -4,14 +4,26 @@ import UpgradeDriver
 
 /// The output of `plan`.
 extension Planner.Result {
-    /// `next` ends the text unless a check has failed.
-    package func text(width: Int, next: String) -> String {
-        let rest = report.hasFailed ? "" : "\n" + TextWrap.paragraphs(schedule + next, width: width)
-        return (outlookLines(width: width) + checkLines(width: width)).joined(separator: "\n") + rest
+    /// `next` ends the text unless a check has failed. Without `isVerbose`, a failure stands alone.
+    package func text(width: Int, next: String, isVerbose: Bool) -> String {
+        var lines: [String] = []
+        if isVerbose || !report.hasFailed {
+            lines = outlookLines(isVerbose ? outlook : outlook.filter { !finePrint.contains($0) }, width: width)
+        }
+        if !report.hasFailed { lines.append(TextWrap.paragraphs(schedule, width: width)) }
+        lines += checkLines(of: report.results.filter { isVerbose || isEssential($0) }, width: width)
+        return lines.joined(separator: "\n") + (report.hasFailed ? "" : TextWrap.paragraphs(next, width: width))
+    }
+
+    /// In a move from cman, the notes only explain, unless they say what was not checked.
+    private func isEssential(_ finding: Finding) -> Bool {
+        guard !report.hasFailed else { return finding.severity == .critical }
+        guard finding.severity == .notice else { return finding.severity == .warning }
+        return !plan.method.leavesCman || finding.summary.hasPrefix("not ")
     }
 
     /// What concerns the whole cluster, and then a paragraph for each service.
-    private func outlookLines(width: Int) -> [String] {
+    private func outlookLines(_ outlook: [String], width: Int) -> [String] {
         let services = (plan.cman?.services.map(\.name) ?? []) + plan.addresses.map(\.service)
         let known = Set(services)
         var general: [String] = []
@@ -43,14 +55,16 @@ extension Planner.Result {
         return TextWrap.lines("\(sentence[..<colon.lowerBound]):", width: width, indent: 2) + items
     }
 
-    /// The failed checks come last, where the reader is.
-    private func checkLines(width: Int) -> [String] {
-        var report = report
-        report.results =
-            report.results.filter { $0.severity != .critical } + report.results.filter { $0.severity == .critical }
-        let verdict = report.results.allSatisfy { $0.severity == .passed } ? "ok" : "fail"
-        let indent = "\(verdict)    ".count + (report.results.map(\.subject.count).max() ?? 0)
-        return report.text.split(separator: "\n", omittingEmptySubsequences: false).flatMap {
+    /// The failed checks come last, where the reader is. The verdict is about all checks.
+    private func checkLines(of findings: [Finding], width: Int) -> [String] {
+        let shown = findings.filter { $0.severity != .critical } + findings.filter { $0.severity == .critical }
+        let verdict = shown.allSatisfy { $0.severity == .passed } ? "ok" : "fail"
+        let indent = "\(verdict)    ".count + (shown.map(\.subject.count).max() ?? 0)
+        func lines(of report: UpgradeReport) -> [Substring] {
+            report.text.split(separator: "\n", omittingEmptySubsequences: false)
+        }
+        let rows = shown.isEmpty ? [] : lines(of: UpgradeReport(of: shown)).dropLast(2)
+        return (rows + lines(of: report).suffix(2)).flatMap {
             TextWrap.lines(String($0), width: width, indent: indent)
         }
     }

@@ -61,6 +61,8 @@ package final class Planner {
         /// The order of the nodes; empty if a check has failed.
         package var schedule: String
         var details: PlanReport
+        /// The sentences of the outlook that only `--verbose` prints.
+        var finePrint: Set<String> = []
 
         package var outlook: [String] { details.outlook ?? [] }
 
@@ -117,6 +119,12 @@ package final class Planner {
 
     /// Writes plan.json unless a check fails. Throws if the first node cannot be asked.
     package func run() throws -> Result {
+        let result = try makePlan()
+        try directory.write(Array(result.text(width: .max, next: "", isVerbose: true).utf8), as: PlanDirectory.planText)
+        return result
+    }
+
+    private func makePlan() throws -> Result {
         progress("asking \(request.ssh)")
         if request.method?.leavesCman == true { return try planCman() }
         let answer = site.ask(.observe(paths: [], links: false), on: [request.ssh], for: \.asReport)[0].result

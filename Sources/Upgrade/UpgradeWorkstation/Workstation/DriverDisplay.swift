@@ -6,6 +6,10 @@ import UpgradeDriver
 
 /// Shows the driver's progress. In a terminal the last line is live; in a pipe each event is a plain line.
 package final class DriverDisplay: Sendable {
+    package enum Style: Sendable {
+        case brief, verbose, json
+    }
+
     /// The driver's current wait.
     private struct Wait {
         var text: String
@@ -23,8 +27,10 @@ package final class DriverDisplay: Sendable {
         /// Whether the cursor is on a line that the next one replaces.
         var isLineOpen = false
         /// When the latest line was printed.
-        var printedAt = 0.0
+        var printedAt = Double(WallClock.now()) / 1e9
         var exposure: Exposure?
+        /// It gets every event too.
+        var transcript: DriverDisplay?
         /// Ends the process, after a signal that waits for the end of the exposure.
         var ending: (@Sendable () -> Void)?
 
@@ -33,19 +39,35 @@ package final class DriverDisplay: Sendable {
 
     /// After how many seconds without a line a pipe is told what the driver is waiting for.
     private static let reminderInterval = 60.0
+    /// After how many seconds a wait gets a line in a brief log. By then its text has the cause.
+    private static let ordinaryWait = 15.0
 
     package static var isInteractive: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
 
-    private let json: Bool
+    private let style: Style
     private let width: @Sendable () -> Int
-    private let isTerminal = isatty(STDOUT_FILENO) == 1
+    private let output: Int32
+    private let isTerminal: Bool
     private let state = Mutex(State())
 
     /// `width` returns that of the terminal.
-    package init(json: Bool, width: @escaping @Sendable () -> Int) {
-        self.json = json
+    package init(_ style: Style, to output: Int32 = STDOUT_FILENO, width: @escaping @Sendable () -> Int) {
+        self.style = style
         self.width = width
+        self.output = output
+        isTerminal = isatty(output) == 1
     }
+
+    /// From now on, it also appends the verbose text to the file at `path`, until the process ends. A failure to write
+    /// there must not stop a run.
+    package func transcribe(to path: String, under heading: String) {
+        let file = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
+        guard file >= 0 else { return }
+        _ = SmallFile.write("\n\(Self.clock(Double(time(nil)), format: "%F %T"))  \(heading.visible)\n".utf8, to: file)
+        state.withLock { $0.transcript = DriverDisplay(.verbose, to: file) { 0 } }
+    }
+
+    package func transcribe(_ outcome: DriverOutcome) { state.withLock { $0.transcript?.show(outcome) } }
 
     /// Keeps the waiting line's clock running. At SIGINT or SIGTERM it prints `notice` as soon as there is no exposure,
     /// and the signal ends the process. SIGHUP only calls `hangUp`. Call it before any other thread starts.
@@ -101,7 +123,12 @@ package final class DriverDisplay: Sendable {
 
     package func show(_ event: DriverEvent) {
         state.withLock { state in
-            if json { return put((try? JSON.line(event)) ?? "", &state) }
+            state.transcript?.show(event)
+            if style == .json { return put((try? JSON.line(event)) ?? "", &state) }
+            if style == .brief, event.isDetail {
+                state.wait = event.state == .done ? nil : Wait(text: event.line, since: event.time)
+                return
+            }
             if event.event == .output { return showOutput(event, &state) }
             if event.event == .command { return showCommand(event, &state) }
             if [.outage, .notice].contains(event.event) {
@@ -118,6 +145,8 @@ package final class DriverDisplay: Sendable {
                 state.wait = Wait(text: event.line, since: event.since ?? event.time)
                 state.wait?.until = event.until
                 state.wait?.isProgress = event.seen?.first?.isCatchingUp == true
+                let isOrdinary = event.time - (event.since ?? event.time) < Self.ordinaryWait || event.seen == []
+                guard isTerminal || style == .verbose || !isOrdinary else { return }
                 return showWait(at: event.time, &state)
             }
             state.wait = nil
@@ -134,7 +163,7 @@ package final class DriverDisplay: Sendable {
             state.wait = nil
             // A log keeps each message on one line, for grep.
             let text = isTerminal ? TextWrap.paragraphs(outcome.text, width: width()) : outcome.text
-            put(json ? (try? JSON.line(outcome)) ?? "" : text, &state)
+            put(style == .json ? (try? JSON.line(outcome)) ?? "" : text, &state)
         }
     }
 
@@ -180,7 +209,7 @@ package final class DriverDisplay: Sendable {
     }
 
     private func put(_ text: String, _ state: inout State) {
-        _ = SmallFile.write(((state.isLineOpen ? "\r\u{1B}[K" : "") + text).utf8, to: STDOUT_FILENO)
+        _ = SmallFile.write(((state.isLineOpen ? "\r\u{1B}[K" : "") + text).utf8, to: output)
         state.isLineOpen = false
         state.printedAt = Double(WallClock.now()) / 1e9
     }

@@ -12,7 +12,7 @@ import UpgradeDriver
 struct Hooks {
     let plan: UpgradePlan
     let planDirectory: String
-    /// Those of the handover that is under way.
+    /// Those that the hook is to test or to convert.
     var services: [String] = []
 
     /// A dangling link counts, so that it is reported instead of being skipped.

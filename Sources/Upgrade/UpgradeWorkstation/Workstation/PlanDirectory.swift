@@ -10,6 +10,9 @@ import UpgradeDriver
 /// holds keys.
 package final class PlanDirectory {
     static let commandLog = "commands.ndjson"
+    /// These have what `plan` and the runs print with `--verbose`.
+    static let planText = "plan.txt"
+    package static let runLog = "runs.log"
 
     /// Shell patterns for all that the directory can hold before its journal begins.
     private static let plannedNames = [
@@ -17,7 +20,7 @@ package final class PlanDirectory {
         "members.txt*", "renumbered-*", "reload-*", "rehearsal.html*", "current-step.json*", commandLog,
         "bridge*", "services.json*", "plan-report.*", "availability.json*", "outages.json*", "report.*",
         "last-findings.txt*", "install-*agents.sh*", ShippedHooks.directoryName, RecordStore.name,
-        NodeArchiver.name,
+        NodeArchiver.name, "\(planText)*", runLog, "shown-notes.json*", "\(SiteScript.name)*",
     ]
 
     /// Absolute, and without links.

@@ -314,13 +314,21 @@ package final class Workstation: UpgradeSite {
 
     package func state(ofRun run: String) -> HookRunState { hookRunner.state(ofRun: run) }
 
-    package func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double)
+    package func consult(
+        _ hook: Hook,
+        about nodes: [UpgradePlan.Node],
+        services: [String: [String]],
+        standby: String?,
+        timeout: Double
+    )
         -> [HookResult]
     {
-        let runner = hookRunner
-        return Parallel.run(
+        Parallel.run(
             nodes.map { node in
-                { runner.ask(hook, about: node, standby: standby, timeout: .seconds(Int64(timeout))) }
+                var runner = hookRunner
+                runner.services = services[node.name] ?? []
+                return { [runner] in runner.ask(hook, about: node, standby: standby, timeout: .seconds(Int64(timeout)))
+                }
             }
         )
     }

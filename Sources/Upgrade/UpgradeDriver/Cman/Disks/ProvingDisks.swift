@@ -59,7 +59,8 @@ extension CmanMethod {
         let evidence = DiskEvidence(sides: sides, reports: reports, locations: locations, newcomer: test.newcomer?.name)
         let proofs = try waiving(evidence.proofs(of: test.handovers))
         for proof in proofs where proof.verdict == .proved && proof.node == test.newcomer?.name {
-            notice("has the same disk for \(proof.subject) as the other nodes", on: proof.node)
+            let text = "has the same disk for \(proof.subject) as the other nodes"
+            site.report(.detail(text, on: proof.node, at: site.now))
         }
         try remember { entry in
             entry.proofs = proofs
@@ -81,7 +82,8 @@ extension CmanMethod {
     /// Journals what the comparison after a stop has shown, and prints it.
     func reportDisks(on observed: () -> ClusterSnapshot) throws {
         let verdicts = driver.diskVerdicts
-        for text in verdicts.confirmed + verdicts.notCompared { notice(text, on: nil) }
+        for text in verdicts.confirmed { site.report(.detail(text, on: nil, at: site.now)) }
+        for text in verdicts.notCompared { notice(text, on: nil) }
         let proofs = verdicts.proofs
         (verdicts.confirmed, verdicts.notCompared, verdicts.proofs) = ([], [], [])
         guard !proofs.isEmpty else { return }

@@ -56,10 +56,6 @@ extension Check {
             }
         }
     }
-
-    static func servingAfterMove(to node: UpgradePlan.Node) -> Check {
-        serving.variant { $0.ask(.serving, about: [node]).map { $0.lasting(HandoverChecks.servingTime) } }
-    }
 }
 
 extension DriverFinding {

@@ -17,6 +17,7 @@ struct FailoverProcedure {
     let origin: String?
     let hooks: Set<Hook>
     let settle: Double
+    let isRollback: Bool
 
     init(
         of service: CmanPlan.Service,
@@ -27,6 +28,7 @@ struct FailoverProcedure {
     ) {
         (self.service, self.homes, self.followers, self.origin) = (service, homes, followers, origin)
         (state, hooks, settle) = (method.state, method.site.hooks, method.options.settle)
+        isRollback = method.isRollingBack
     }
 
     var home: String { homes[service.name] ?? "" }
@@ -40,10 +42,11 @@ struct FailoverProcedure {
             let harmless = Check.harmlessMove(of: service, to: node, by: changes)
             var step = step(.testFailover, "move to \(node)", to: node)
             let checks = [.bothSidesHealthy] + state.baseline + [harmless] + isReady(from: previous, to: node)
-            step.gates = [GateDefinition(.failover, checks)]
+            step.gates = [GateDefinition(.failover, checks + requests)]
             step.actions = pins + moving(from: previous, to: node)
             step.actions += [
-                .wait(arrival(.failover, at: [service.name: node])), .set(releasing(service, from: previous)),
+                .wait(arrival(.failover, at: [service.name: node], canGoBack: true)),
+                .set(releasing(service, from: previous)),
             ]
             step.actions += state.settlingFiles(of: movers, on: node)
             return provingDisks + [step]
@@ -56,8 +59,12 @@ struct FailoverProcedure {
             origin == nil
             ? step(.returnService, "move back to \(home)", to: home)
             : step(.carryService, "move to \(home), with the local files", to: home)
-        step.gates = [GateDefinition(.failback, isReady(from: node, to: home).map(\.impatient))]
-        step.actions = drawingOthersHome + moving(from: node, to: home) + [.wait(arrival(.failback, at: homes))]
+        // The way back from the test is a return, which no hook holds up.
+        let isTrial = origin != nil && !isRollback
+        let checks = isReady(from: node, to: home) + (isTrial ? requests : [])
+        step.gates = [GateDefinition(.failback, checks.map(\.impatient))]
+        step.actions = drawingOthersHome + moving(from: node, to: home)
+        step.actions.append(.wait(arrival(.failback, at: homes, canGoBack: isTrial)))
         step.actions += state.settlingFiles(of: movers, on: home)
         return provingDisks + [step]
     }
@@ -155,12 +162,17 @@ struct FailoverProcedure {
         .set(CIBChange(.meta(resource: service.group, name: "target-role"), role))
     }
 
-    private func arrival(_ name: Gate, at places: [String: String], followsCleanup: Bool = false) -> GateDefinition {
+    private var requests: [Check] { hooks.contains(.serving) ? [.servingBeforeStop(of: affected)] : [] }
+
+    private func arrival(
+        _ name: Gate,
+        at places: [String: String],
+        followsCleanup: Bool = false,
+        canGoBack: Bool = false
+    ) -> GateDefinition {
         var checks = [Check.arrival(of: affected, at: places, followsCleanup: followsCleanup)]
         if state.plan.hasPorts { checks.append(.portsAfterMove) }
-        if hooks.contains(.serving), let node = places[service.name].flatMap({ state.plan[$0] }) {
-            checks.append(.servingAfterMove(to: node))
-        }
+        if hooks.contains(.serving) { checks.append(.servingAfterMove(of: affected, canGoBack: canGoBack)) }
         return GateDefinition(name, checks, duration: .settle)
     }
 

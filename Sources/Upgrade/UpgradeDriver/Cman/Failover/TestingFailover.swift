@@ -8,7 +8,7 @@ extension CmanMethod {
         var present = sides(of: try driver.waitForGate(healthy))
         let routes = try driver.require { try self.routes(on: present) }
         failoverOmissions = routes.flatMap(\.omissions)
-        for line in cost(of: routes) { site.report(DriverEvent(event: .notice, time: site.now, text: line)) }
+        for line in cost(of: routes) { site.report(.detail(line, on: nil, at: site.now)) }
         for route in routes where !route.targets.isEmpty {
             try holdIfAsked(before: route.service)
             let procedure = procedure(for: route, on: present)
