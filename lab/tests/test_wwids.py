@@ -13,6 +13,33 @@ EUI = "0017380030f1002b"
 DISK, MAP = "/dev/null", "/dev/mapper/mpath0"
 
 
+# By disk, its driver, and the device to which sysfs links it.
+DISKS = {
+    "sdb": ("sd", "1:0:0:3"),
+    "sdc": ("sd", "2:0:0:3"),
+    "vdb": ("virtblk", "virtio2"),
+    "md0": ("md", None),
+    "emcpowera": ("power2", None),
+    "emcpowerb": ("power2", None),
+    "sddlmaa": ("sddlmfdrv", None),
+    "sdvendor": ("vendor", None),
+}
+
+
+def lay_out(system):
+    """/sys/block and /proc/devices, in which a character device may have the major of a disk."""
+    drivers = "".join(f"{major:3} {driver}\n" for major, (driver, _) in enumerate(DISKS.values(), 8))
+    (system / "devices").write_text(f"Character devices:\n 15 power2\n\nBlock devices:\n{drivers}")
+    for major, (name, (_, device)) in enumerate(DISKS.items(), 8):
+        disk = system / "block" / name
+        (disk / f"{name}1").mkdir(parents=True)
+        (disk / "dev").write_text(f"{major}:0\n")
+        (disk / f"{name}1/dev").write_text(f"259:{major}\n")
+        if device:
+            (system / device).mkdir()
+            (disk / "device").symlink_to(f"../../{device}")
+
+
 def wwids(test, links, path=DISK, uuid=None):
     """All `links` lead to DISK, which is a path of MAP. That has a `uuid` unless it is empty."""
     number = os.stat(DISK).st_rdev
@@ -56,6 +83,9 @@ class WWIDTests(WithPython3):
         self.assertEqual(wwids(self, [f"scsi-3{WWID}"], MAP, "LVM-" + "a" * 64), [])
 
     def test_only_paths_with_one_wwid_are_below_a_multipath_device(self):
+        system = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        lay_out(system)
+        places = f"SYS_BLOCK, DRIVERS = {(f'{system}/block', f'{system}/devices')}"
         for devices, expected in (
             ({"sdb": [WWID], "sdc": [WWID, EUI], "emcpowera": []}, "/dev/emcpowera"),
             ({"sdb": [WWID], "sdc": [EUI], "emcpowera": []}, ""),
@@ -64,9 +94,17 @@ class WWIDTests(WithPython3):
             ({"sdb": [WWID], "sdc": [WWID]}, ""),
             ({"sdb": [WWID], "vdb": []}, ""),
             ({"sdb": [WWID], "emcpowera": [], "emcpowerb": []}, ""),
+            ({"sdb": [WWID], "sdc": [WWID], "sddlmaa": []}, "/dev/sddlmaa"),
+            ({"sdb1": [WWID], "sdc1": [WWID], "sddlmaa1": [WWID]}, "/dev/sddlmaa1"),
+            ({"sdb": [WWID], "sddlmaa": [EUI]}, ""),
+            ({"sdb": [WWID], "sdvendor": [WWID]}, "/dev/sdvendor"),
+            ({"sdb": [WWID], "sdvendor": []}, ""),
+            ({"sdb": [WWID], "md0": [WWID]}, ""),
+            ({"sdb": [WWID], "mapper/mpath0": [WWID]}, ""),
         ):
             known = {f"/dev/{name}": each for name, each in devices.items()}
-            self.assertEqual(self.evaluate(DEVICES, f"multipath_device{(list(known), known)}"), expected, devices)
+            upper = self.evaluate(DEVICES, f"multipath_device{(list(known), known)}", places)
+            self.assertEqual(upper, expected, devices)
 
 
 class OldWWIDTests(WithPython2, WWIDTests):

@@ -60,7 +60,15 @@ WWID = re.compile(
     r"(?:scsi-|nvme-|wwn-|(?:dm-uuid-)?(?:part\d+-)?mpath-)?(?:0x|3|2|eui\.)((?:[0-9a-f]{8}){2,4})(?:-part\d+|p\d+)?$"
 )
 SCSI_ID = ["scsi_id", "/lib/udev/scsi_id"]
-POWERPATH = "/dev/emcpower"
+SYS_BLOCK = "/sys/block"
+DRIVERS = "/proc/devices"
+SCSI_ADDRESS = re.compile(r"\d+:\d+:\d+:\d+$")
+# The kernel's own drivers of devices without hardware. Any other one may be a vendor's multipath.
+STACKING_DRIVERS = ["device-mapper", "md", "mdp", "drbd", "loop"]
+# Those of PowerPath, Hitachi's HDLM and IBM's SDD, whose devices need not tell their WWID.
+MULTIPATH_DRIVERS = ["power2", "emcpower", "sddlmfdrv", "vpath"]
+# What a device is to multipath.
+PATH, KNOWN_UPPER, POSSIBLE_UPPER, NEITHER = "path", "known", "possible", "neither"
 PROOF = ".ringbridge-proof"
 # ext4 and GFS2 keep the content of a smaller file in its inode.
 PROOF_SIZE = 2 * BLOCK
@@ -307,13 +315,39 @@ def known_wwids():
     return dict([(device, parse_wwids(each)) for device, each in names.items() if device])
 
 
+def disk_directory(path):
+    # type: (str) -> str
+    """That of the whole disk in sysfs. Empty for a mapping, which `top_devices` does not call by the kernel's name."""
+    name = path[len("/dev/") :].replace("/", "!")
+    if os.path.exists("%s/%s/dev" % (SYS_BLOCK, name)):
+        return "%s/%s" % (SYS_BLOCK, name)
+    disks = [each for each in os.listdir(SYS_BLOCK) if name.startswith(each)]
+    found = [each for each in disks if os.path.exists("%s/%s/%s/dev" % (SYS_BLOCK, each, name))]
+    return found and "%s/%s" % (SYS_BLOCK, found[0]) or ""
+
+
+def role(path):
+    # type: (str) -> str
+    """A name says nothing: HDLM calls the device above the paths /dev/sddlmaa."""
+    directory = disk_directory(path)
+    if not directory:
+        return NEITHER
+    major = open(directory + "/dev").read().split(":")[0]
+    driver = dict(re.findall(r"(\d+) (\S+)", open(DRIVERS).read().split("Block devices:")[-1])).get(major)
+    if driver in MULTIPATH_DRIVERS:
+        return KNOWN_UPPER
+    if os.path.exists(directory + "/device"):
+        return SCSI_ADDRESS.match(os.path.basename(os.path.realpath(directory + "/device"))) and PATH or NEITHER
+    return driver in STACKING_DRIVERS and NEITHER or POSSIBLE_UPPER
+
+
 def ask_for_wwid(path):
     # type: (str) -> list[str]
     """udev links only one path of a disk. Before RHEL 6, scsi_id takes the disk's directory in sysfs."""
-    if not path.startswith("/dev/sd") and not path.startswith(POWERPATH):
+    if role(path) == NEITHER:
         return []
     for program in SCSI_ID:
-        for options in [["-d", path], ["-s", "/block/" + re.sub(r"\d+$", "", os.path.basename(path))]]:
+        for options in [["-d", path], ["-s", "/block/" + os.path.basename(disk_directory(path))]]:
             wwids = parse_wwids(run([program, "-g", "-u"] + options)[1].split())
             if wwids:
                 return wwids
@@ -330,10 +364,10 @@ def read_wwids(paths):
 def multipath_device(paths, wwids):
     # type: (list[str], dict[str, list[str]]) -> str
     """The one of `paths` whose driver has the others as its paths, and leaves them visible; or else nothing."""
-    upper = [path for path in paths if not path.startswith("/dev/sd")]
-    if len(upper) != 1 or len(paths) == 1 or re.match("/dev/(mapper/|md|drbd)", upper[0]):
+    upper = [path for path in paths if len(paths) > 1 and role(path) != PATH]
+    if len(upper) != 1 or role(upper[0]) == NEITHER:
         return ""
-    asked = [path for path in paths if wwids[path] or not path.startswith(POWERPATH)]
+    asked = [path for path in paths if wwids[path] or role(path) != KNOWN_UPPER]
     common = [wwid for wwid in wwids[asked[0]] if not [path for path in asked if wwid not in wwids[path]]]
     return common and upper[0] or ""
 

@@ -252,4 +252,18 @@ import Testing
         let checks = try kernels.cluster.driver().apply().seen.map(\.check)
         #expect(checks.contains(.oneDisk) == (upper != "/dev/sdb"))
     }
+
+    @Test(arguments: [false, true]) func pathsOfAPhysicalVolumeAreNoCopiesUnderAnyDriver(isMultipath: Bool) throws {
+        let kernels = Kernels()
+        try advance(kernels.cluster, untilHandedOver: false)
+        kernels.edit = { _, report in
+            report.volumes += report.volumes.map { volume in
+                var upper = volume
+                upper.path = "/dev/sddlmaa"
+                return upper
+            }
+            report.multipaths = isMultipath ? ["/dev/sddlmaa"] : []
+        }
+        #expect(try kernels.cluster.driver().apply().seen.map(\.check).contains(.oneDisk) != isMultipath)
+    }
 }

@@ -136,7 +136,6 @@ struct DiskChecks {
     }
 
     static let replica = "/dev/drbd"
-    private static let powerPath = "/dev/emcpower"
 
     static func subject(of table: LockTable) -> String { "GFS2 \(LockTable.fileSystem(of: table.old))" }
     static func subject(of fileSystem: ServiceFacts.FileSystem) -> String { "the file system of \(fileSystem.mount)" }
@@ -174,8 +173,8 @@ struct DiskChecks {
             let namesakes = Dictionary(grouping: volumes, by: \.groupID).values.map { $0[0].path }
             disks.append(Disk(subject: "a volume group \(group)", paths: namesakes, isDirect: false, isGroup: true))
             disks += Dictionary(grouping: volumes, by: \.id).map { id, copies in
-                // LVM prefers such a device to its paths (lib/device/dev-type.c:387 in 2.03.22).
-                let paths = distinct(copies.map(\.path)) { $0.hasPrefix(Self.powerPath) }
+                // LVM chooses the device itself, and any of them leads to the same disk.
+                let paths = distinct(copies.map(\.path)) { _ in true }
                 let isDirect = !paths.contains { $0.hasPrefix(Self.replica) }
                 return Disk(
                     subject: "the physical volume \(id) of \(group)",
