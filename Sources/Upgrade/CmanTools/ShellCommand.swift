@@ -86,6 +86,8 @@ package struct ShellAnswer: Equatable, Sendable {
     /// Why the command has failed.
     package var reason: String {
         if verdict != .absent, let cause = verdict.cause { return cause }
+        // Only a script of ours reaches Python as an argument.
+        if output.contains(#"File "<string>""#), let cause = PythonFailure.explaining(output) { return cause }
         // As in `sh: line 1: clusvcadm: command not found`.
         let fields = lastLines.split(separator: ": ")
         guard status == Self.notFound, fields.count > 1, lastLines.hasSuffix("not found") else { return lastLines }

@@ -17,6 +17,23 @@ import UpgradeDriver
         var no: String
     }
 
+    /// Python 2.4 prints the first, Python 3.13 the second, and a stream's error has the last form.
+    @Test(arguments: [
+        "Traceback:\n  File \"<string>\", line 9, in ?\n  File \"devices\", line 366, in log_cycle\n%\n",
+        "  File \"<string>\", line 366, in log_cycle\n    block.startswith(MAGIC)\n    ~~~~~~~~~~~~~~~~^^^^^^^\n%",
+        "  File \"<string>\", line 366, in log_cycle %",
+    ])
+    func aTracebackBecomesACauseAndARemedy(form: String) {
+        func reason(_ error: String) -> String {
+            ShellAnswer(status: 1, output: form.replacing("%", with: error)).reason
+        }
+        let crash =
+            "Ringbridge's own script has crashed with KeyError: 7, in line 366 of log_cycle; report that as a bug"
+        #expect(reason("KeyError: 7").hasPrefix(crash))
+        #expect(reason("IOError: [Errno 28] No space left on device").hasPrefix("the node has stopped"))
+        #expect(!reason("ValueError: passwd=canary").contains("canary"))
+    }
+
     private static let questions = [
         Question(
             call: "has_address 192.0.2.8",

@@ -1,3 +1,4 @@
+import CmanTools
 import EngineKit
 import LinuxRuntime
 import Reporting
@@ -41,7 +42,8 @@ struct NodeStream: Sendable {
             try receive(bytes)
         }
         guard status == 0, noise == nil else {
-            throw DriverFinding(.stepFailed, connection.lastError() ?? "the transfer has ended with status \(status)")
+            let error = connection.lastError() ?? "the transfer has ended with status \(status)"
+            throw DriverFinding(.stepFailed, PythonFailure.explaining(error) ?? error)
         }
     }
 
