@@ -63,6 +63,16 @@ class TestStarts(unittest.TestCase):
     def script(self, start: str, *ports: int) -> str:
         return self.ask(request.line(self.init_script("app", start), ADDRESS, ports))
 
+    def test_a_script_has_until_its_first_monitor_to_write_its_pid_file(self) -> None:
+        path = self.host.path("/etc/init.d/late")
+        actions = "start) (sleep 1; : > /run/late.pid) & ;; stop) rm /run/late.pid ;; *) [ -e /run/late.pid ] || exit 3"
+        path.write_text(f"#!/bin/sh\ncase $1 in {actions} ;; esac\n")
+        path.chmod(0o755)
+        plain = request.primitive("lsb:late")
+        monitor = '<operations><op name="monitor" start-delay="30s"/></operations></primitive>'
+        self.assertIn("passed", self.ask(request.line(plain.replace("</primitive>", monitor), ADDRESS)))
+        self.assertIn("the monitor of late exits with 3", self.ask(request.line(plain, ADDRESS)))
+
     def test_a_second_sample_spares_the_files_of_the_prerequisite(self) -> None:
         self.shell(f"mkdir -p {MOUNT}; echo sampled > {MOUNT}/state")
         sample = self.shell(f'python3 -c "$0" "" {MOUNT}', SAMPLER.read_text()).split()[0]

@@ -1,5 +1,6 @@
 import CmanTools
 import DaemonQueries
+import PacemakerPreflight
 
 /// A primitive with the parameters that Pacemaker will give it on one node.
 package struct ConfiguredResource: Equatable, Sendable {
@@ -7,6 +8,8 @@ package struct ConfiguredResource: Equatable, Sendable {
     package var standard: String
     package var type: String
     var parameters: [String: String] = [:]
+    /// How many seconds after a start Pacemaker first monitors it.
+    var monitorDelay = 0
 
     /// The primitives of `cib`, in its order.
     package static func all(in cib: CIBElement, on node: String) -> [ConfiguredResource] {
@@ -17,7 +20,10 @@ package struct ConfiguredResource: Equatable, Sendable {
             let agent = template ?? primitive
             guard let id = primitive["id"], let standard = agent["class"], let type = agent["type"] else { return nil }
             let parameters = rules.parameters(of: [primitive, template].compactMap(\.self))
-            return ConfiguredResource(id: id, standard: standard, type: type, parameters: parameters)
+            var resource = ConfiguredResource(id: id, standard: standard, type: type, parameters: parameters)
+            let monitors = primitive.descendants("op").filter { $0["name"] == "monitor" }
+            resource.monitorDelay = monitors.map { $0["start-delay"].flatMap(CIBValue.seconds) ?? 0 }.min() ?? 0
+            return resource
         }
     }
 

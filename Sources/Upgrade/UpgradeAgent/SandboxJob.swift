@@ -14,6 +14,7 @@ struct SandboxJob: Encodable {
         /// In seconds.
         var startLimit: Double
         var otherLimit: Double
+        var monitorDelay: Double
     }
 
     struct Service: Encodable {
@@ -105,7 +106,8 @@ struct SandboxJob: Encodable {
                         isScript: script != nil,
                         parameters: member.parameters,
                         startLimit: limit,
-                        otherLimit: max(limit, TestStart.operationLimit)
+                        otherLimit: max(limit, TestStart.operationLimit),
+                        monitorDelay: min(Double(member.monitorDelay), TestStart.operationLimit)
                     )
                 )
             } else {

@@ -23,6 +23,14 @@ import WireFormat
         #expect(cib.values(of: "configfile") == ["/f/www/conf/httpd.conf"])
     }
 
+    /// The wrapper's start waits for the daemon, and so does that of a native agent.
+    @Test(arguments: [("/etc/init.d/redis", ["3s"]), ("/opt/redis/control", [])])
+    func onlyAnInitScriptGetsTimeBeforeItsFirstMonitor(file: String, delays: [String]) throws {
+        let conversion = try Sample.service("<ip address='192.0.2.1'/><script name='s' file='\(file)'/>").converted()
+        #expect(try CIBElements(conversion).attributes("start-delay", of: "op") == delays)
+        #expect(conversion.files[.commands]?.contains("op monitor interval=30s start-delay=3s") == !delays.isEmpty)
+    }
+
     @Test func blanksThatTheOldAgentsDroppedChangeNothing() throws {
         let resources = """
             <lvm name='v' vg_name='~v~' lv_name='l~'/><ip address='~192.0.2.1/24~'/>

@@ -32,10 +32,13 @@ struct PacemakerConfiguration {
         var onFail: FailureResponse?
         /// Whether a monitor is that of the promoted instance.
         var isForPromoted = false
+        /// For how many seconds the first of a monitor's runs waits.
+        var startDelay: Int?
 
         var attributes: Attributes {
             var attributes = ["interval": "\(interval)s", "timeout": "\(timeout)s"]
             attributes["on-fail"] = onFail?.rawValue
+            attributes["start-delay"] = startDelay.map { "\($0)s" }
             if isForPromoted { attributes["role"] = "Promoted" }
             return attributes
         }

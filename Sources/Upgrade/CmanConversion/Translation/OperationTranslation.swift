@@ -7,6 +7,9 @@ enum OperationTranslation {
     // rgmanager waits for ever by default, so these are far above Pacemaker's 20 s.
     static let timeout = 900
     static let monitorTimeout = 120
+    /// Pacemaker would check an init script at once, before its daemon has written a pid file. rgmanager waits for a
+    /// whole interval (restree.c:1366 in cluster 3), but Pacemaker begins no other recovery during this delay.
+    static let scriptDelay = 3
 
     /// The monitors of the two roles need different intervals.
     static let promotable =
@@ -51,6 +54,8 @@ enum OperationTranslation {
                 let basic = keepsBasicCheck ? [monitorInterval(of: resource.type)] : []
                 let intervals = actions.compactMap { interval(of: $0, log: log) } + basic
                 operation.interval = intervals.min() ?? operation.interval
+                // The wrapper's start waits for the daemon itself.
+                if resource.type == .script, !isWrapped { operation.startDelay = scriptDelay }
             }
             if operation.name == .stop, fencesItself { operation.onFail = .fence }
             return operation

@@ -56,7 +56,13 @@ class Trial:
     def start(self) -> None:
         for member in self._service["members"]:
             self._require(member, "start")
-            self._require(member, "monitor")
+            if not self._passes_early(member):
+                self._require(member, "monitor")
+
+    def _passes_early(self, member: Fields) -> bool:
+        """Pacemaker lets this delay pass before the first monitor. `judge` repeats one that has passed sooner."""
+        delay = member["monitorDelay"]
+        return delay > 0 and wait_until(lambda: self._call(member, "monitor", member["otherLimit"]) == 0, delay, 0.2)
 
     def judge(self) -> Outcome:
         members = self._service["members"]
