@@ -17,6 +17,8 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
         package var context: String?
         /// Whether the node that has it mounted runs SELinux. Nil in a plan of version 1.0.0.
         package var labelsNewFiles: Bool?
+        /// Nil unless that node enforces the labels, and in a plan of version 1.1.0.
+        package var enforcesLabels: Bool?
         /// Nil for a writable mount, and in a plan of version 1.0.0.
         package var isReadOnly: Bool?
 
@@ -169,6 +171,7 @@ public struct ServiceFacts: Codable, Sendable, Equatable {
             type: value("TYPE"),
             context: value("CONTEXT"),
             labelsNewFiles: value("SELINUX").map { $0 == "yes" },
+            enforcesLabels: value("ENFORCING").map { $0 == "yes" },
             isReadOnly: value("READONLY").map { $0 == "yes" }
         )
     }

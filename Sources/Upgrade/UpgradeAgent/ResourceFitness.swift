@@ -12,8 +12,9 @@ struct ResourceFitness {
         "/usr/bin/pg_ctl", "/usr/lib/postgresql/*/bin/pg_ctl", "/usr/pgsql-*/bin/pg_ctl",
         "/usr/lib/postgresql*/bin/pg_ctl", "/usr/local/pgsql/bin/pg_ctl",
     ]
-    /// `fscontext` and `rootcontext` label no file below the root.
-    private static let labelOptions = ["context=", "defcontext="]
+    /// The first labels all files, and the second those without a label. `fscontext` and `rootcontext` label none below
+    /// the root.
+    private static let labelOptions = (all: "context=", missing: "defcontext=")
     private static let lockFencer = "/usr/sbin/dlm_stonith"
     private static let libraryDirectories = ["/usr/lib*", "/usr/lib/*-linux-gnu*"]
 
@@ -100,17 +101,39 @@ struct ResourceFitness {
     /// Pacemaker's daemons are confined, unlike those of a test start, and then cannot read data without a label.
     /// Only a mount option also covers the files that the service will create on a node without SELinux.
     private func labels(of resource: ConfiguredResource) -> [Mismatch] {
-        let options = resource["options"]?.split(separator: ",").map(String.init) ?? []
-        guard system.enforcesSELinux, !options.contains(where: { Self.labelOptions.contains(where: $0.hasPrefix) }),
+        guard system.enforcesSELinux,
             let own = facts.fileSystems.first(where: { $0.mount == resource.mount ?? resource["mountpoint"] }),
-            !own.isShare, !own.isLabelled || own.labelsNewFiles != true
+            !own.isShare
         else { return [] }
-        let fault =
-            own.isLabelled ? "the node that has \(own.mount) mounted labels no new file" : "\(own.mount) has no label"
-        let labelling = (options + ["context=system_u:object_r:TYPE:s0"]).joined(separator: ",")
+        let options = resource["options"]?.split(separator: ",").map(String.init) ?? []
+        let (all, missing) = Self.labelOptions
+        func has(_ option: String) -> Bool { options.contains { $0.hasPrefix(option) } }
+        // The kernel's NFS server reads files with any label.
+        let servesNFS = members.contains { ["nfsserver", "exportfs"].contains($0.type) }
+        let fault: String
+        if has(all) {
+            // The agent relabels its directory, and no file on such a mount can be relabelled (heartbeat/nfsserver:463
+            // in resource-agents 4.10.0).
+            let states = members.compactMap { $0.type == "nfsserver" ? $0["nfs_shared_infodir"] : nil }
+            guard states.contains(where: { ServiceFacts.isPath($0, below: own.mount) }) else { return [] }
+            fault = "\(all) keeps the NFS server from labelling its state in \(own.mount)"
+        } else if has(missing), servesNFS || !own.isLabelled {
+            return []
+        } else if !own.isLabelled {
+            fault = "\(own.mount) has no label"
+        } else if own.labelsNewFiles != true {
+            fault = "the node that has \(own.mount) mounted labels no new file"
+        } else if own.enforcesLabels != true {
+            fault = "the node that has \(own.mount) mounted is permissive, so nothing has tested its labels"
+        } else {
+            return []
+        }
+        let (option, example) = servesNFS ? (missing, "public_content_rw_t") : (all, "mysqld_db_t")
+        let others = options.filter { !$0.hasPrefix(all) && !$0.hasPrefix(missing) }
+        let labelling = (others + ["\(option)system_u:object_r:TYPE:s0"]).joined(separator: ",")
         let text =
             "SELinux is enforcing, and \(fault): run `\(Self.setting("options", to: labelling, of: resource))`, "
-            + "where TYPE is the type of the server's data, such as mysqld_db_t"
+            + "where TYPE is the type of the server's data, such as \(example)"
         return [Mismatch(.system, text)]
     }
 

@@ -209,7 +209,7 @@ import UpgradeDriver
     func underSELinuxTheDataNeedsALabel(mode: String?, context: String, options: String, count: Int) {
         var storage = ServiceStorage()
         storage.mounts = ["/m"]
-        let listing = "/dev/sdb\n CONTEXT=\"\(context)\"\n SELINUX=\"yes\""
+        let listing = "/dev/sdb\n CONTEXT=\"\(context)\"\n SELINUX=\"yes\"\n ENFORCING=\"yes\""
         let facts = ServiceFacts(of: storage, answers: [ShellAnswer(listing: listing)])
         let system = system(files: ["/sys/fs/selinux/enforce": mode].compactMapValues(\.self))
         let mount = resource("Filesystem", ["directory": "/m", "options": options])
@@ -226,6 +226,48 @@ import UpgradeDriver
         let text = try #require(mismatches(of: mount, on: system, facts).first)
         #expect(text.contains("labels no new file"))
         #expect(text.contains("noatime,context=system_u:object_r:TYPE:s0"))
+    }
+
+    /// The advice must pass the check, and never give an NFS server a mount that it cannot relabel.
+    @Test(arguments: [false, true], ["", "noatime,context=a:b:c", "defcontext=a:b:c"])
+    func aLabelOfAPermissiveNodeProvesNothing(servesNFS: Bool, options: String) throws {
+        var storage = ServiceStorage()
+        storage.mounts = ["/m"]
+        let listing = "/dev/sdb\n CONTEXT=\"system_u:object_r:default_t:s0\"\n SELINUX=\"yes\""
+        let facts = ServiceFacts(of: storage, answers: [ShellAnswer(listing: listing)])
+        let system = system(files: ["/sys/fs/selinux/enforce": "1"])
+        func advice(with options: String) -> [String] {
+            let mount = resource("Filesystem", ["directory": "/m", "options": options])
+            let server = resource("nfsserver", ["nfs_shared_infodir": "/m/.clumanager/nfs"])
+            let members = servesNFS ? [mount, server] : [mount]
+            let storage = AbsentStorage(of: members, on: system)
+            return ResourceFitness(system: system, storage: storage, facts: facts, members: members)
+                .mismatches(of: mount).map(\.text)
+        }
+        guard options.isEmpty || options.hasPrefix("defcontext=") != servesNFS else {
+            #expect(advice(with: options) == [])
+            return
+        }
+        let words = try #require(advice(with: options).first).replacing("-value=", with: " ").split {
+            " `".contains($0)
+        }
+        let advised = String(try #require(words.first { $0.hasSuffix(":TYPE:s0") }))
+        #expect(advised.contains("defcontext=") == servesNFS)
+        #expect(advice(with: advised) == [])
+    }
+
+    @Test func aTestStartWaitsForTheFirstMonitorAsPacemakerDoes() throws {
+        let operations = [
+            #"<op name="monitor" start-delay="3s"/>"#, #"<op name="monitor"/><op name="start" start-delay="9"/>"#,
+        ]
+        let delays = try operations.map { operation in
+            let primitive =
+                #"<primitive id="r" class="service" type="t"><operations>\#(operation)</operations></primitive>"#
+            return ConfiguredResource.all(in: try CIBElement("<cib>\(primitive)</cib>"), on: "node1").map(
+                \.monitorDelay
+            )
+        }
+        #expect(delays == [[3], [0]])
     }
 
     @Test(arguments: [("service", "shop", false), ("systemd", "shop", true), ("ocf", "VirtualDomain", true)])

@@ -26,8 +26,14 @@ runs_selinux() {
     case $context in *:*:*) ;; *) return 1 ;; esac
 }
 
-# Prints the device, what blkid knows, SELinux's label if there is one, whether the mount is read-only, and whether
-# new files get a label. The cache of blkid may be stale.
+enforces_selinux() {
+    local file mode=''
+    for file in /selinux/enforce /sys/fs/selinux/enforce; do [ ! -e $file ] || read -r mode < $file; done
+    [ "$mode" = 1 ]
+}
+
+# Prints the device, what blkid knows, SELinux's label if there is one, whether the mount is read-only, whether new
+# files get a label, and whether the labels are enforced. The cache of blkid may be stale.
 describe_mount() {
     find_mount "$1" || unknown 'it is not mounted'
     printf '%s\n' "$device"
@@ -35,6 +41,7 @@ describe_mount() {
     stat -L -c ' CONTEXT="%C"' "$1" 2> /dev/null
     case ,$mount_options, in *,ro,*) echo ' READONLY="yes"' ;; esac
     if runs_selinux; then echo ' SELINUX="yes"'; else echo ' SELINUX="no"'; fi
+    if enforces_selinux; then echo ' ENFORCING="yes"'; fi
     answer yes
 }
 

@@ -179,7 +179,8 @@ package struct TargetChecks {
             .enforcesSELinux,
             if: has("Filesystem") && (hasScripts || has("apache", "mysql", "pgsql", "VirtualDomain")),
             "enforces SELinux, which keeps a server from data without the right labels",
-            remedy: "add context= to the shared data's mount options, unless the old nodes run SELinux and label it"
+            remedy: "add context= to the shared data's mount options, or defcontext= if NFS exports it, "
+                + "unless the old nodes enforce SELinux too"
         )
         add(
             .lacksInitScripts,
