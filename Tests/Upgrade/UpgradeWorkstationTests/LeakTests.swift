@@ -130,6 +130,19 @@ import UpgradeDriver
         #expect(sources(of: "7000/tcp", on: shop.new) == ["10.9.0.0/16"] + Self.nodes)
     }
 
+    @Test func aFindingAboutSeveralFirewallsAppearsOnce() throws {
+        let shop = try shop(rules: ["-m set --match-set shops src -j ACCEPT"])
+        var records = try shop.recorder.store.records(of: ["elm", "oak"])
+        records["elm"]?.survey.firewall?.hasWrappers = true
+        let firewall = records["elm"]?.survey.firewall
+        records["oak"]?.survey.firewall = firewall
+        for (node, record) in records { try shop.recorder.store.save(record, of: node) }
+        let findings = try shop.recorder.firewallFindings(accepting: [])
+        try #require(findings.map(\.severity) == [.warning, .critical])
+        #expect(findings.allSatisfy { $0.summary.contains("of elm and oak") })
+        #expect(findings[1].remedy?.contains("rules-of-elm --accept firewall:rules-of-oak") == true)
+    }
+
     @Test func wrappersFailThePlanIfAServiceObeysThem() throws {
         let shop = try shop(rules: nil)
         try shop.elm.must("put /etc/hosts.deny 'ALL: ALL'")
@@ -172,9 +185,31 @@ import UpgradeDriver
         let openings = PortOpenings(of: "elm", in: plan, services: [service], firewall: firewall).all
         #expect(
             openings.flatMap { opening in opening.sources.map { "\(opening.name) \($0)" } } == [
-                "111/tcp 10.1.0.0/16", "2049/tcp 10.1.0.0/16", "20048/udp 10.2.0.0/16",
+                "111/tcp 10.1.0.0/16", "2049/tcp 10.1.0.0/16", "892/udp 10.2.0.0/16",
             ]
         )
+    }
+
+    @Test func theSitesOwnPortsOfNFSStayAndNoOtherTakesOne() {
+        var service = RecordedService(name: "service:files", nodes: ["elm"])
+        service.servesNFS3 = true
+        let plan = UpgradePlan(id: "test", method: .cutover)
+        let variables = ["MOUNTD_PORT", "STATD_PORT", "LOCKD_TCPPORT", "LOCKD_UDPPORT", "STATD_OUTGOING_PORT"]
+        var random = RandomSource(seed: 1)
+        for _ in 0..<100 {
+            let numbers = ([20048, 662, 663, 32803, 32769, 892, 4001] as [UInt16]).shuffled(using: &random)
+            let fixed = Dictionary(
+                uniqueKeysWithValues: zip(variables, numbers).filter { _ in Bool.random(using: &random) }
+            )
+            let firewall = SystemSurvey.Firewall(ipv4: .init(rules: []), ipv6: .init(rules: []), nfsPorts: fixed)
+            let openings = PortOpenings(of: "elm", in: plan, services: [service], firewall: firewall)
+            let settings = [["mountd", "port"], ["statd", "port"], ["lockd", "port"], ["lockd", "udp-port"]]
+            let ports = settings.flatMap { setting in Set(openings.all.filter { $0.setting == setting }.map(\.port)) }
+            let chosen = ports + [openings.outgoingPort].compactMap(\.self)
+            #expect(ports.count == settings.count)
+            #expect(Set(chosen).count == chosen.count)
+            #expect(Dictionary(uniqueKeysWithValues: zip(variables, chosen)).filter { fixed[$0.key] != nil } == fixed)
+        }
     }
 
     @Test func finishTakesTheSecretsToTheWorkstationBeforeItRemovesThem() throws {

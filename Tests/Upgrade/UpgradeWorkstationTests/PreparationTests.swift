@@ -46,13 +46,160 @@ import UpgradeDriver
         let owners = try new.must("id -u ann; id -Gn till; stat -c '%U %a %s' /opt/admins /var/log/till.log")
         #expect(owners == "502\ntill\nadmin 4755 0\ntill 644 0\n")
         try new.must("grep -q 127.0.1.1 /var/lib/cluster-preparation/replaced/*/etc/hosts")
-        #expect(try new.must("find /tmp/copy -perm /077") == "")
-        try new.must("! grep -rl --exclude=*.tar \(RecordedShop.secret) /tmp/copy")
+        #expect(try new.must("find /tmp/copy /var/lib/*/prepare.log ! -type l -perm /077") == "")
+        try new.must(
+            "! grep -rl --exclude=*.tar --exclude=shadow \(RecordedShop.secret) /tmp/copy /var/lib/*/*.log"
+        )
 
-        let state = "find /etc /opt /var /tmp/installed -type f -exec cksum {} + | sort"
+        let state = "find /etc /opt /var /tmp/installed -type f ! -name prepare.log -exec cksum {} + | sort"
         let before = try new.must("echo PORTED=yes >> /etc/sysconfig/till; \(state)")
         try prepare(shop)
         #expect(try new.must(state) == before)
+    }
+
+    @Test func onlyAToolThatFailsIsHeard() throws {
+        let shop = try RecordedShop()
+        try #require(try shop.record() == [:])
+        try shop.new.must(
+            "echo 'seq 500; seq 500 >&2; [ ! -e /full ] || ! echo E: disk full' >> /usr/local/bin/installing"
+        )
+        try shop.new.must("touch /full")
+        let failure = try shop.prepare().output
+        #expect(failure.contains("    500\n    E: disk full\n"))
+        #expect(failure.split(separator: "\n").count < 30)
+        try shop.new.must("rm /full /tmp/installed; put /usr/sbin/sendfax '#!/bin/sh'")
+        let output = try shop.prepare().output
+        #expect(output.hasSuffix("The system is prepared.\n"))
+        #expect(output.split(separator: "\n").count < 10, "\(output)")
+        #expect(shop.new["/var/lib/cluster-preparation/prepare.log"]?.contains("\n499\n") == true)
+    }
+
+    @Test func theSitesScriptRunsHoweverItIsWrittenAndCopied() throws {
+        let shop = try RecordedShop()
+        try #require(try shop.record() == [:])
+        let (site, directory) = (shop.recorder.store.siteScript.path, shop.recorder.directory(of: "elm"))
+        func prepare(after writing: String, copying: String = "cp -r") throws -> ClusterTool.Answer {
+            let script = #"\#(writing) && rm -rf "$2" && \#(copying) "$1" "$2""#
+            let arguments = ["-c", script, site, directory, "\(shop.new.root)/tmp/copy"]
+            _ = try ClusterTool.output(of: "sh", arguments, timeout: .seconds(120))
+            return try shop.new.run("sh /tmp/copy/prepare.sh")
+        }
+        func lacksScript() throws -> Bool { try shop.lacks().contains { $0.contains("site.sh") } }
+        try shop.new.must("mv /usr/sbin/fence_ilo4 /opt")
+        // With -L, cp follows links as scp does, and otherwise keeps them as tar and rsync do.
+        let repair = #"cp /opt/fence_ilo4 /usr/sbin; ls "$RINGBRIDGE_PREPARATION/etc.tar" > /ran-$RINGBRIDGE_NODE"#
+        #expect(try prepare(after: #"echo '\#(repair)' >> "$0""#).status == 0)
+        #expect(shop.new["/ran-elm"] == "/tmp/copy/etc.tar\n")
+        #expect(try shop.lacks() == [])
+
+        let failure = try prepare(after: #"rm "$0"; echo 'echo no luck; false; echo on' > "$0""#, copying: "cp -rL")
+        #expect(failure.status == 1)
+        #expect(failure.output.contains("FAILED: site.sh has exited with 1"))
+        #expect(failure.output.contains("    no luck\nThe system is not prepared"))
+        #expect(try lacksScript())
+
+        // The copy has the former script, which the check notices.
+        _ = try prepare(after: #"rm "$0"; printf '#!/bin/bash\n[[ 1 ]]' > "$0""#)
+        #expect(try lacksScript())
+        #expect(try prepare(after: ":").status == 0)
+        #expect(try !lacksScript())
+
+        try SmallFile.replace(site, with: Array("true".utf8))
+        _ = try shop.later.collectLeftovers(of: "elm")
+        #expect(try shop.later.filesLeftBehind().last?.contains("site.sh has not run on elm") == true)
+    }
+
+    @Test func theAccountsKeepTheirPasswordFields() throws {
+        let shop = try RecordedShop()
+        var random = RandomSource(seed: 1)
+        let passwords = ["*", "!", "!!", "", "abJnggxhB/yWI", "$1$a$b", "!$6$a$b", "NP"]
+        let lines = (passwords + passwords).enumerated().map { index, password in
+            let days = (0..<6).map { _ in ["", "0", "30", "15000", "99999"].randomElement(using: &random) ?? "" }
+            return (["p\(index)", password] + days + [""]).joined(separator: ":")
+        }
+        // Only the service's node has the accounts.
+        try shop.oak.must(
+            """
+            for n in $(seq 0 \(lines.count - 1)); do echo p$n:x:$((700 + n)):600::/:/bin/sh; done >> /etc/passwd
+            echo 'bare:abJnggxhB/yWI:800:600::/:/bin/sh' >> /etc/passwd
+            \(Shell.line(["printf", "%s\\n"] + lines)) >> /etc/shadow; sed -i 's/^root:[*]/root:$1$old/' /etc/shadow
+            """
+        )
+        try shop.new.must("useradd -u 700 p0")
+        try #require(try shop.record() == [:])
+        #expect(try shop.lacks().count { $0.hasPrefix("p0 has another password field") } == 1)
+        try prepare(shop)
+        func shadow() -> Set<String> { Set((shop.new["/etc/shadow"] ?? "").split(separator: "\n").map(String.init)) }
+        #expect(Set(lines + ["bare:abJnggxhB/yWI:::::::", "root:*:1::::::"]).subtracting(shadow()) == [])
+        #expect(try shop.lacks() == [])
+
+        // A password that its user has changed on the new system is no difference, and stays.
+        try shop.new.must(#"usermod -L p0; chage -E 7 p4; echo 'p5:$1$own' | chpasswd -e"#)
+        try shop.oak.must(#"sed -i 's/^ann:[^:]*/ann:$1$later/' /etc/shadow"#)
+        try #require(try shop.record(["oak"]) == [:])
+        #expect(try shop.lacks().map { $0.prefix { $0 != " " } } == ["ann", "p0", "p4"])
+        try prepare(shop)
+        #expect(try shop.lacks() == [])
+        #expect(shadow().contains { $0.hasPrefix("p5:$1$own:") })
+    }
+
+    /// A second sshd, whose script also names files of the system.
+    @Test func aServicesFilesAmongTheSystemsAreRestoredButReplaceNoPackages() throws {
+        let shop = try RecordedShop()
+        for old in [shop.oak, shop.elm] {
+            try old.must(
+                #"""
+                put /usr/sbin/sshd '#!/bin/sh'; ln -s sshd /usr/sbin/sshd-drop; ln -s /opt/till /usr/till
+                echo 'echo package openssh 1; printf "file  %s\n" /usr/sbin/sshd /etc/ssh /etc/ssh/banner' \
+                    >> /usr/local/bin/rpm
+                printf '%s\n' '/usr/sbin/sshd-drop -f /etc/ssh/drop/sshd_config' '. /etc/profile.d/till.sh' \
+                    'cat /etc/ssh/sshd_config /etc/ssh/ssh_host_dsa_key /etc/ssh/banner /etc/ssh/later' \
+                    'cat /usr/till/prices /etc/pam.d/drop /etc/cronos/a /etc/security/keytabs/a' >> /etc/init.d/till
+                put /etc/ssh/drop/sshd_config 'HostKey /etc/ssh/drop/key' \
+                    'AuthorizedKeysFile /etc/drop-keys/%u /etc/ssh/keys-%u'
+                for file in ssh/drop/key ssh/drop/key.pub drop-keys/acme ssh/keys-acme ssh/sshd_config ssh/banner \
+                    ssh/later ssh/ssh_host_dsa_key ssh/unnamed profile.d/till.sh pam.d/drop cronos/a security/keytabs/a
+                do put /etc/$file old; done
+                chmod 700 /etc/ssh/drop
+                """#
+            )
+        }
+        try shop.new.must("put /etc/ssh/later new; put /usr/sbin/sshd '#!/bin/sh'")
+        try #require(try shop.record() == [:])
+        let output = try shop.prepare().output
+        let restored = [
+            "ssh/drop/key", "ssh/drop/key.pub", "drop-keys/acme", "ssh/keys-acme", "profile.d/till.sh", "cronos/a",
+            "security/keytabs/a",
+        ]
+        #expect(restored.filter { shop.new["/etc/\($0)"] != "old\n" } == [])
+        let withheld = ["ssh/sshd_config", "ssh/banner", "ssh/ssh_host_dsa_key", "ssh/unnamed", "pam.d/drop"]
+        #expect(withheld.filter { shop.new["/etc/\($0)"] != nil } == [])
+        #expect(
+            try shop.new.must("readlink /usr/sbin/sshd-drop /usr/till; stat -c %a /etc/ssh/drop")
+                == "sshd\n/opt/till\n700\n"
+        )
+        #expect(output.contains("keeps its own version of /etc/ssh/later"))
+        #expect(output.contains("/etc/pam.d/drop, which a service may need"))
+        #expect(try shop.lacks() == [])
+
+        try shop.oak.must("put /etc/ssh/later changed; put /etc/drop-keys/globex old")
+        try #require(try shop.record(["oak"]) == [:])
+        _ = try shop.later.updateFiles(on: "elm", for: nil)
+        try shop.oak.must("put /etc/ssh/later again; put /etc/ssh/drop/key again")
+        let giver = FileHolder(FileHost("oak", isNew: false), seenAt: 0, recordStart: 0)
+        _ = try shop.across.copyFiles(of: "service:till", from: giver, to: FileHost("elm", isNew: true), isLast: true)
+        #expect(
+            ["ssh/later", "drop-keys/globex", "ssh/drop/key"].map { shop.new["/etc/\($0)"] } == [
+                "new\n", "old\n", "again\n",
+            ]
+        )
+
+        // A repeated run brings back a program, but no data that the service has removed.
+        try shop.new.must("rm /usr/sbin/sshd-drop /opt/till/bin/tilld /opt/till/prices")
+        try prepare(shop)
+        #expect(shop.new["/opt/till/prices"] == nil)
+        #expect(shop.new["/opt/till/bin/tilld"] != nil)
+        #expect(shop.new["/usr/sbin/sshd-drop"] != nil)
     }
 
     @Test(arguments: ["rm", "chmod -x"]) func aSystemWithoutItsFenceAgentIsNotPrepared(_ damage: String) throws {
@@ -112,6 +259,11 @@ import UpgradeDriver
         )
         let members = try ClusterTool.output(of: "tar", ["-tf", archive], timeout: .seconds(120))
         #expect(left.allSatisfy { members.contains(".\($0)\n") && shop.new[$0] == nil })
+
+        try shop.new.must("put /etc/cron.d/nightly adapted; put /var/spool/cron/crontabs/till adapted")
+        #expect(try shop.prepare().output.contains("lacks \(left[1...3].joined(separator: ", ")), which a service"))
+        for node in ["elm", "oak"] { _ = try shop.later.collectLeftovers(of: node) }
+        #expect(try shop.later.filesLeftBehind().first?.hasSuffix(": \(Phrase.list(Array(left[1...3])))") == true)
     }
 
     /// As with a repository of Subversion, whose server opens such files only for a request.
@@ -147,11 +299,19 @@ import UpgradeDriver
             echo 'printf "file  %s\\n" /var/www /var/www/html /var/www/icons /var/www/icons/a' >> /usr/local/bin/rpm
             for file in /var/www/icons/a /var/www/html/uploads/a /var/lib/ledger/a /var/spool/fax/a /u01/a /root/a/b
             do put $file 1; done
+            for file in /var/lib/ucf/registry /var/lib/pam/auth /var/lib/random-seed /root/install.log \\
+                /etc/skel/.profile /home/bob/.profile /home/bob/.bash_history /etc/.pwd.lock /etc/init.d/rgmanager \\
+                /etc/ca-certificates.conf
+            do put $file 1; done
+            mkdir -p /usr/local/lib/python3.11/dist-packages; put /home/ann/.profile 2
             """
         )
         try #require(try shop.record() == [:])
         let named = Set(try shop.recorder.omissions(of: "oak") ?? []).subtracting(Self.alwaysLeftOut)
-        #expect(named == ["/root/a", "/u01", "/var/lib/ledger", "/var/spool/fax", "/var/www/html/uploads"])
+        #expect(
+            named == ["/home/ann", "/root/a", "/u01", "/var/lib/ledger", "/var/spool/fax", "/var/www/html/uploads"]
+        )
+        #expect(try shop.recorder.unrestoredFiles().all.map(\.path) == ["/etc/logrotate.d/shop", "/usr/local/bin/rpm"])
     }
 
     @Test func dataThatIsNotMountedIsNamed() throws {
@@ -304,11 +464,12 @@ import UpgradeDriver
                 "/srv/shared/books belongs to uid 27, but there is no user till",
                 "/etc/sysconfig/till, which /etc/init.d/till names, is missing",
                 "\(Self.passwords) lacks the password of ann",
+                "ann has another password field, age or expiry in /etc/shadow than on the old node",
             ]
         )
         try shop.new.must(
             """
-            usermod -u 502 -G clerks ann; useradd -u 27 till
+            usermod -u 502 -G clerks -p '$6$\(RecordedShop.secret)' ann; useradd -u 27 till
             put /etc/init.d/till '. /etc/default/till'; put \(Self.passwords) ann; touch -d 2020-01-01 \(Self.passwords)
             """
         )
@@ -351,7 +512,7 @@ import UpgradeDriver
             #expect(try shop.record(["oak"])["oak"] != nil)
         }
         let output = try shop.prepare().output
-        #expect(output.contains("left out /boot.sh, /etc/big, /opt/unused"))
+        #expect(output.contains("lacks /etc/big, /opt/unused, which only the old systems"))
         #expect(try shop.new.must("stat -c %s /opt/till/big") == "1048576\n")
         #expect(shop.new["/var/lib/till/200"] != nil)
         #expect(output.contains("elm has no record"))

@@ -47,7 +47,7 @@ class NfsSite(Site):
         """A guest has no repository, so it runs only the steps of prepare.sh that open ports."""
         await super().upgrade_system(node)
         prepared = self.directory / "workstation" / _PLAN / "systems" / node.name
-        steps = re.findall(r"(?m)^\w+_ports\b(?:.*\\\n)*.*", (prepared / "prepare.sh").read_text())
+        steps = re.findall(r"(?m)^(?:nodes|\w+_port)\b(?:.*\\\n)*.*", (prepared / "prepare.sh").read_text())
         script = [(prepared / "prepare_steps.sh").read_text(), *steps, "finish"]
         (self.share / "ports.sh").write_text("\n".join(script))
         await node.run("sh /lab/ports.sh")

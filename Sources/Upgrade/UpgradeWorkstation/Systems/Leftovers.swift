@@ -27,6 +27,7 @@ extension SystemRecorder {
                 text: text
             )
         }
+        try saveFinalState(of: node)
         guard try !ask("list").isEmpty else { return nil }
         // After an interrupted removal, only the earlier archive has all files.
         var name = "preparation.tar"
@@ -40,6 +41,17 @@ extension SystemRecorder {
         }
         if let left = try ask("remove").first { throw DriverFinding(.stepFailed, "\(left) cannot be removed".visible) }
         return "\(store.directory(of: node))/\(name)"
+    }
+
+    /// After an interrupted removal, only the earlier result has all that the node has shown.
+    private func saveFinalState(of node: String) throws {
+        let files = try unrestoredFiles().all.filter { $0.users.contains(node) }
+        let site = try store.siteScript.requirements()
+        let lacks = try compare(node, with: files.map { .init(kind: $0.kind, subject: $0.path) } + site).lacks
+        var state = store.finalState(of: node) ?? FinalState()
+        state.present = Set(state.present + zip(files, lacks).filter { $0.1.isEmpty }.map { $0.0.path }).sorted()
+        if lacks.dropFirst(files.count).allSatisfy(\.isEmpty) { state.hasRunSiteScript = true }
+        try store.save(state, of: node)
     }
 
     func regroupSharedFiles(on nodes: [String]) throws -> [String] {

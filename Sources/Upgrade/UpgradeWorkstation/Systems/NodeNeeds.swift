@@ -18,6 +18,8 @@ struct NodeNeeds {
     let service: RecordedService
     /// The owner's comes first. Empty if no node has a record.
     let surveys: [SystemSurvey.Service]
+    /// The old nodes that have run the service, the latest first.
+    let owners: [String]
     private(set) var copies: [Copy] = []
     /// The trees of which the node keeps a version that no owner has had.
     private(set) var deviations: [String] = []
@@ -30,12 +32,13 @@ struct NodeNeeds {
         func lastRun(on node: String) -> Double { records[node]?.ranAt[service.name] ?? 0 }
         let owner = known.max { lastRun(on: $0) < lastRun(on: $1) } ?? node
         let own = records[node]?.survey.services[service.name]
-        let owners = owner == node ? nil : records[owner]?.survey.services[service.name]
-        surveys = [owners, own].compactMap(\.self)
+        let latest = owner == node ? nil : records[owner]?.survey.services[service.name]
+        surveys = [latest, own].compactMap(\.self)
+        owners = service.nodes.filter { lastRun(on: $0) > 0 }.sorted { lastRun(on: $0) > lastRun(on: $1) }
 
         var chosen: [String: Copy] = [:]
         for tree in own?.trees ?? [] { chosen[tree.path] = Copy(tree: tree, source: node) }
-        for tree in owners?.trees ?? [] {
+        for tree in latest?.trees ?? [] {
             let versions = [tree.edition] + records.values.flatMap { $0.history[tree.path] ?? [] }
             // A node that has run the service is among the owners, but may have settings that are only its own.
             let isOwn = chosen[tree.path].map { copy in
@@ -61,7 +64,14 @@ struct NodeNeeds {
     /// Without the owners of the shared files, any of the service's ids may be among them.
     var hasUnknownOwners: Bool { !service.mounts.isEmpty && surveys.allSatisfy(\.ownerFacts.isEmpty) }
 
-    var leftBehind: [String] { Set(surveys.flatMap { $0.leftBehind ?? [] }).sorted() }
+    /// The local users that the script creates.
+    var accounts: Set<String> {
+        Set(
+            surveys.flatMap(\.users).filter { $0.isLocal && $0.id != 0 && !Self.isStandard(account: $0.name) }.map(
+                \.name
+            )
+        )
+    }
 
     var requirements: [SystemSurvey.Requirement] {
         var all = service.fenceAgents.map { SystemSurvey.Requirement(kind: .agent, subject: $0) }

@@ -23,6 +23,8 @@ struct PortOpenings {
     private static let networkLimit = 200
 
     private(set) var all: [Opening] = []
+    /// That from which statd notifies the clients, if the site has fixed it.
+    private(set) var outgoingPort: UInt16?
     private let filters: [IPAddress.Family: PacketFilter]
     private let hasIPv6: Bool
 
@@ -51,12 +53,19 @@ struct PortOpenings {
         guard !nfs.isEmpty else { return }
         let rpcbind = ServiceAddress.Port.rpcbind
         add(Opening(port: rpcbind, transport: .udp), formerly: rpcbind, at: addresses(of: nfs))
-        for (variable, opening) in Self.nfsHelpers {
-            add(opening, formerly: firewall?.nfsPorts[variable] ?? PacketFilter.anyPort, at: addresses(of: nfs))
+        // A firewall between the clients and the nodes may know the site's own ports.
+        let fixed = firewall?.nfsPorts ?? [:]
+        let taken = Set(fixed.values)
+        for (variable, usual) in Self.nfsHelpers {
+            var opening = usual
+            while taken.contains(opening.port) { opening.port += 1 }
+            opening.port = fixed[variable] ?? opening.port
+            add(opening, formerly: fixed[variable] ?? PacketFilter.anyPort, at: addresses(of: nfs))
         }
+        outgoingPort = fixed["STATD_OUTGOING_PORT"]
     }
 
-    /// By their variable in the old /etc/sysconfig/nfs.
+    /// By their variable in the old /etc/sysconfig/nfs, with the ports for a site that has fixed none.
     private static var nfsHelpers: KeyValuePairs<String, Opening> {
         [
             "MOUNTD_PORT": Opening(port: 20048, transport: .tcp, setting: ["mountd", "port"]),

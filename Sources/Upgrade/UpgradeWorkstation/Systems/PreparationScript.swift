@@ -11,6 +11,7 @@ struct PreparationScript {
         "prepare_steps.sh": EmbeddedFiles.prepare_steps_sh, "prepare_accounts.sh": EmbeddedFiles.prepare_accounts_sh,
         "prepare_packages.sh": EmbeddedFiles.prepare_packages_sh, "new_files.py": EmbeddedFiles.new_files_py,
         "node_text.py": EmbeddedFiles.node_text_py, "path_kinds.py": EmbeddedFiles.path_kinds_py,
+        "new_logins.py": EmbeddedFiles.new_logins_py, "new_copies.py": EmbeddedFiles.new_copies_py,
     ]
     private static let width = 110
     private static let lockManagerPort = 21064
@@ -19,10 +20,12 @@ struct PreparationScript {
     private let plan: UpgradePlan
     private let records: [String: SystemRecord]
     /// Of the services that the node may run.
-    private let needs: [NodeNeeds]
+    let needs: [NodeNeeds]
     /// Of all services, because Pacemaker probes each on every node.
     private let mounts: [String]
     private let openings: PortOpenings
+    /// Those that mention a service which the node may run.
+    private let unrestored: [UnrestoredFiles.File]
     /// The services' addresses, which are not a node's own.
     private let floating: Set<String>
     private var lines: [String] = []
@@ -47,13 +50,17 @@ struct PreparationScript {
             services: services,
             firewall: records[node.name]?.survey.firewall
         )
+        unrestored = UnrestoredFiles(of: services, order: plan.order, records: records).all.filter {
+            $0.service != nil && $0.users.contains(node.name)
+        }
         floating = Set(services.flatMap(\.addresses))
         lines = [
             """
             #!/bin/sh
             # Prepares a new system for the services of its cluster. Read it, and run it there as root. It can be
             # repeated, and keeps what it replaces in /var/lib/cluster-preparation. The driver writes it again with each
-            # record, so edit only your copy. This directory holds secrets: delete the copy afterwards.
+            # record, so put your own steps into site.sh in the plan's directory. This directory holds secrets: delete
+            # the copy afterwards.
             here=$(cd -- "$(dirname -- "$0")" && pwd) || exit
             for part in steps accounts packages; do . "$here/prepare_$part.sh"; done
             """
@@ -63,8 +70,6 @@ struct PreparationScript {
         addAccounts()
         addSoftware()
         addFiles()
-        section("The fence agents, which come from a package or from the files above")
-        add("fence_agents", paths(needs.flatMap(\.service.fenceAgents)))
         addFirewall()
         addEnd()
     }
@@ -133,9 +138,10 @@ struct PreparationScript {
             ]
             add("user", [user.name, "\(user.id)", isFixed ? "fixed" : "preferred"] + rest)
         }
-        let primary = Dictionary(uniqueKeysWithValues: users.map { ($0.user.name, $0.user.group) })
+        // An account that the new system already has may have another primary group.
+        let created = Set(users.map(\.user.name))
         for name in groups.map(\.group.name) {
-            add("members", [name], Set(members[name] ?? []).filter { primary[$0] ?? name != name }.sorted())
+            add("members", [name], Set(members[name] ?? []).intersection(created).sorted())
         }
         lines.append("stop_if_blocked")
         note(remote) { "a directory service had the accounts \($0): connect this system to it" }
@@ -179,6 +185,11 @@ struct PreparationScript {
         }
         lines.append("stop_if_blocked")
 
+        if needs.contains(where: { !$0.accounts.isEmpty }) {
+            section("The accounts' passwords, with their age and expiry")
+            lines.append("passwords")
+        }
+
         section("The old paths of programs that have moved")
         let agents = types.contains("postgres-8") ? ["/usr/bin/pg_ctl"] : []
         for path in paths(Set(surveys.flatMap(\.programs) + agents).sorted()) where !path.contains("/fence_") {
@@ -203,7 +214,6 @@ struct PreparationScript {
             }
             note(need.deviations) { "this node has its own version of \($0): compare it with the other nodes'" }
             note(need.queues.map(\.tree.path)) { "\($0) may be a queue, so it arrives only with its service" }
-            note(need.leftBehind) { "\(need.service.name) is mentioned in \($0): restore what it needs from etc.tar" }
             if need.surveys.isEmpty { note([need.service.name]) { "no node has a record of \($0)" } }
         }
     }
@@ -219,6 +229,7 @@ struct PreparationScript {
         for opening in openings.all {
             add(opening.setting.isEmpty ? "open_port" : "nfs_port", opening.setting + [opening.name] + opening.sources)
         }
+        if let port = openings.outgoingPort { add("nfs_setting", ["statd", "outgoing-port", "\(port)"]) }
         let inexact = openings.inexact
         add("needs_firewall", openings.restricted)
         guard !inexact.isEmpty else { return }
@@ -230,11 +241,24 @@ struct PreparationScript {
         section("The old ssh host keys")
         lines.append("host_keys")
         if records[node.name] == nil { note([node.name]) { "\($0) has no record, and so no host keys" } }
-        for source in plan.order {
-            let paths = records[source]?.survey.leftOut.keys.sorted() ?? []
-            note(paths) { "the record of \(source) has left out \($0): copy what the services need" }
-            for cut in records[source]?.survey.cuts ?? [] { add("note", ["the survey of \(source) \(cut)"]) }
-        }
+        section("The site's own script")
+        add("site_script", [node.name])
+
+        section("What is still missing")
+        add("fence_agents", paths(needs.flatMap(\.service.fenceAgents)))
+        lines += ["require_programs", "name_kept_files"]
+        let archives = UnrestoredFiles.archives(of: unrestored, in: RecordStore.name)
+        add(
+            "lacking",
+            ["which a service may need: see \(archives) in the plan's directory, and extend site.sh"],
+            unrestored.map { "\($0.kind.rawValue)=\($0.path)" }.distinct(by: \.self)
+        )
+        add(
+            "lacking",
+            ["which only the old systems and their archives have: copy what the services need"],
+            Set(records.values.flatMap(\.survey.omissions)).sorted().map { "added=\($0)" }
+        )
+        for cut in SystemRecord.cuts(in: records) { add("note", [cut]) }
         note(omitted.sorted()) { "this script has left out \($0), because of unusual characters" }
         lines.append("finish")
     }

@@ -15,28 +15,32 @@ extension CmanPlanner {
         func warn(_ summary: String, remedy: String) {
             planner.findings.append(.warn(summary, remedy: remedy, about: "systems"))
         }
-        for node in plan.order {
-            if let cause = failures[node] {
-                let summary = "the record of \(node) cannot be taken (\(cause))"
-                let waiver = Waiver(.recorded, of: node)
-                let remedy = "copy its accounts and local files yourself"
-                if planner.request.accepted.covers(waiver) {
-                    warn(summary, remedy: remedy)
-                } else {
-                    let waiving = "pass \(waiver.option), which then applies to the whole move"
-                    planner.fail("systems", summary, remedy: "fix that, or \(remedy) and \(waiving)")
-                }
-            } else if let paths = try records.omissions(of: node), !paths.isEmpty {
-                let remedy = "read its left-out.txt, and copy what you need yourself"
-                warn("the record of \(node) leaves out \(Phrase.shortList(paths))", remedy: remedy)
+        for (cause, nodes) in Dictionary(grouping: plan.order, by: { failures[$0] }).sorted(by: {
+            $0.value[0] < $1.value[0]
+        }) {
+            guard let cause else { continue }
+            let summary = "the record of \(Phrase.shortList(nodes)) cannot be taken (\(cause))"
+            let waivers = nodes.map { Waiver(.recorded, of: $0) }.filter { !planner.request.accepted.covers($0) }
+            let remedy = "copy its accounts and local files yourself"
+            if waivers.isEmpty {
+                warn(summary, remedy: remedy)
+            } else {
+                let waiving = "pass \(waivers.options), which then applies to the whole move"
+                planner.fail("systems", summary, remedy: "fix that, or \(remedy) and \(waiving)")
             }
         }
-        let cuts = try store.records(of: plan.order).flatMap { node, record in
-            record.survey.cuts.map { "the survey of \(node) \($0)".visible }
+        let omissions = try Set(
+            plan.order.filter { failures[$0] == nil }.flatMap { try records.omissions(of: $0) ?? [] }
+        )
+        if !omissions.isEmpty {
+            let remedy = "\(store.path)/NODE/left-out.txt says why; copy what the services need yourself"
+            warn("the records leave out \(Phrase.shortList(omissions.sorted()))", remedy: remedy)
         }
-        for cut in cuts.sorted() { warn(cut, remedy: "look for these yourself, and add them to the new systems") }
+        for cut in SystemRecord.cuts(in: try store.records(of: plan.order)) {
+            warn(cut, remedy: "look for these yourself, and add them to the new systems")
+        }
         planner.findings += try records.filesLeftBehind().map {
-            .warn($0, remedy: "copy to the new systems what they need", about: "systems")
+            .warn($0, remedy: "let site.sh write those that the new systems need", about: "systems")
         }
         planner.findings += try cman.services.flatMap { try unmovableFiles(of: $0.name, in: records) }
         planner.findings += try records.firewallFindings(accepting: planner.request.accepted)
@@ -46,7 +50,8 @@ extension CmanPlanner {
             planner.note("systems", summary, remedy: "start \(Phrase.shortList(stopped)) before `apply`")
         }
         guard failures.isEmpty else { return }
-        planner.note("systems", "\(store.path)/NODE/prepare.sh prepares each new system", remedy: "read it")
+        let remedy = "put your own steps into \(store.siteScript.path), which it runs"
+        planner.note("systems", "\(store.path)/NODE/prepare.sh prepares each new system", remedy: remedy)
     }
 
     /// What will stop a move of the service. A waiver that is given now applies to all of them.
@@ -63,4 +68,8 @@ extension CmanPlanner {
         guard let temporary = files.temporaryData(of: service), !accepted.covers(temporary) else { return shared }
         return shared + [.fail(temporary.text, remedy: "then repeat `plan`", about: "systems")]
     }
+}
+
+extension [Waiver] {
+    var options: String { map(\.option).joined(separator: " ") }
 }

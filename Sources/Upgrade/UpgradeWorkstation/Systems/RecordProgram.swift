@@ -34,6 +34,7 @@ enum RecordProgram {
         case .newFiles: common + ["new_files", EmbeddedFiles.new_files_py]
         case .newSurvey:
             Self.newFiles.modules + [
+                "new_copies", EmbeddedFiles.new_copies_py, "new_logins", EmbeddedFiles.new_logins_py,
                 "new_firewall", EmbeddedFiles.new_firewall_py, "new_survey", EmbeddedFiles.new_survey_py,
             ]
         }

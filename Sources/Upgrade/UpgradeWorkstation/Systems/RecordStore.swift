@@ -15,10 +15,14 @@ struct RecordStore: Sendable {
     private static let firstMember = #"tar -tf "$0" > /dev/null && tar -tf "$0" 2> /dev/null | head -n 1"#
 
     let path: String
+    let siteScript: SiteScript
     /// So many bytes stay free, because the journal must never lack room.
     var reserve: UInt64 = 16 << 20
 
-    init(in planDirectory: String) { path = "\(planDirectory)/\(Self.name)" }
+    init(in planDirectory: String) {
+        path = "\(planDirectory)/\(Self.name)"
+        siteScript = SiteScript(in: planDirectory)
+    }
 
     /// A node's name comes from cluster.conf, and could be a path.
     static func fileName(of node: String) -> String {
@@ -61,7 +65,7 @@ struct RecordStore: Sendable {
         try write(JSON.line(record), as: "record.json", of: node)
     }
 
-    func save(_ script: PreparationScript, of node: String, records: [String: SystemRecord]) throws {
+    func save(_ script: PreparationScript, of node: String, records: [String: SystemRecord], logins: [Login]) throws {
         for (name, text) in PreparationScript.libraries { try write(text, as: name, of: node) }
         let own = directory(of: node)
         for name in try FileManager.default.contentsOfDirectory(atPath: own) where name.hasPrefix("files-of-") {
@@ -74,7 +78,20 @@ struct RecordStore: Sendable {
             guard source != node, link(original, "\(own)/\(name).tar") != 0 else { continue }
             try FileManager.default.copyItem(atPath: original, toPath: "\(own)/\(name).tar")
         }
+        try write(logins.map(\.line).sorted().joined(), as: "shadow", of: node)
+        try shareSiteScript(with: node)
         try write(script.text, as: "prepare.sh", of: node)
+    }
+
+    func shareSiteScript(with node: String) throws { try siteScript.share(with: makeDirectory(of: node)) }
+
+    /// Nil before `finish`. A damaged one only makes the list of the remaining work longer.
+    func finalState(of node: String) -> FinalState? {
+        try? JSON.read(FinalState.self, from: SmallFile.read("\(directory(of: node))/\(FinalState.fileName)"))
+    }
+
+    func save(_ state: FinalState, of node: String) throws {
+        try write(JSON.line(state), as: FinalState.fileName, of: node)
     }
 
     /// The former archive stays until `fill` has delivered a whole one.

@@ -20,7 +20,7 @@ struct SystemRecorder: SystemRecords {
         var archive: Int { 2 * bytes + 2048 * entries }
     }
 
-    private struct Comparison: Decodable {
+    struct Comparison: Decodable {
         /// For each requirement.
         var lacks: [[String]]
         /// For each requirement, the commands that meet it; empty if that is left to prepare.sh or to an editor.
@@ -65,54 +65,31 @@ struct SystemRecorder: SystemRecords {
             guard failures[node] == nil, let missing = records[node]?.survey.missing, !missing.isEmpty else { continue }
             failures[node] = "\(Phrase.shortList(missing)) cannot be saved under such a name".visible
         }
+        var logins = RecordedLogins(in: store)
         for node in plan.nodes {
             let script = PreparationScript(for: node, in: plan, services: services, records: records)
-            try store.save(script, of: node.name, records: records)
+            let own = try logins.of(script.needs, on: node.name).values.compactMap(\.first)
+            try store.save(script, of: node.name, records: records, logins: own)
         }
         return failures
     }
 
     func omissions(of node: String) throws -> [String]? {
-        try store.records(of: [node])[node]?.survey.leftOut.keys.map(\.visible).sorted()
+        try store.records(of: [node])[node]?.survey.omissions.map(\.visible)
     }
 
     func filesLeftBehind() throws -> [String] {
-        let records = try store.records(of: plan.order)
-        var known: Set<String> = []
-        // An idle node cannot know all that the owner's record restores.
-        let trees = Set(records.values.flatMap { $0.survey.trees.map(\.path) })
-        func unsaved(_ paths: [String]?) -> [String]? {
-            paths?.filter { path in !trees.contains { path == $0 || path.hasPrefix("\($0)/") } }
-        }
-        /// The longest list comes first, which is the owner's: only that node has seen the processes.
-        func sentences(_ subject: String, in archive: String, _ list: (String) -> [String]?) -> [String] {
-            var named: Set<String> = []
-            let lists = plan.order.reversed().map { (node: $0, paths: list($0) ?? []) }
-            return lists.sorted { $0.paths.count > $1.paths.count }.compactMap { node, all in
-                let paths = all.filter { named.insert($0).inserted }
-                known.formUnion(paths)
-                let text = "\(subject), and saved in \(store.directory(of: node))/\(archive): \(Phrase.list(paths))"
-                return paths.isEmpty ? nil : text.visible
-            }
-        }
-        let related = services.flatMap { service in
-            let subject = "\(service.name): not restored"
-            func own(_ node: String) -> SystemSurvey.Service? { records[node]?.survey.services[service.name] }
-            return sentences(subject, in: RecordStore.etcArchive) { unsaved(own($0)?.leftBehind) }
-        }
-        return related
-            + sentences("other files of the site: not restored", in: RecordStore.etcArchive) { [known] node in
-                unsaved(records[node]?.survey.otherFiles).map { Self.abridged($0.filter { !known.contains($0) }) }
-            }
+        let states = plan.order.compactMap { node in store.finalState(of: node).map { (node: node, state: $0) } }
+        let present = Dictionary(states.map { ($0.node, Set($0.state.present)) }) { first, _ in first }
+        let sentences = try unrestoredFiles().sentences(in: store, present: present)
+        let outdated = states.filter { !$0.state.hasRunSiteScript }.map(\.node)
+        guard !outdated.isEmpty else { return sentences }
+        let fact = "the latest version of \(store.siteScript.path) has not run on \(Phrase.list(outdated))"
+        return sentences + ["\(fact): make its changes there too".visible]
     }
 
-    /// Names a directory of /etc in place of its many files.
-    private static func abridged(_ paths: [String]) -> [String] {
-        let mostFiles = 3
-        let directories = Dictionary(grouping: paths) { path in
-            path.hasPrefix("/etc/") ? "/" + path.split(separator: "/").prefix(2).joined(separator: "/") : path
-        }
-        return directories.flatMap { $1.count > mostFiles ? ["\($1.count) files in \($0)"] : $1 }.sorted()
+    func unrestoredFiles() throws -> UnrestoredFiles {
+        UnrestoredFiles(of: services, order: plan.order, records: try store.records(of: plan.order))
     }
 
     /// An archive is fetched only if its files have changed.
@@ -167,11 +144,20 @@ struct SystemRecorder: SystemRecords {
 
     func lacks(of node: String, for names: [String]?) throws -> [SystemLack] {
         let records = try store.records(of: plan.order)
-        let needs = needs(of: node, for: names, in: records)
-        let questions = needs.flatMap { need in
+        let all = self.needs(of: node, for: nil, in: records)
+        let needs = all.filter { names?.contains($0.service.name) != false }
+        var recorded = RecordedLogins(in: store)
+        let logins = try recorded.of(all, on: node)
+        var questions = needs.flatMap { need in
             let firewall = firewallRequirement(of: need.service, on: node, records[node]?.survey.firewall)
-            return (need.requirements + firewall).map { (service: need.service.name, need: $0) }
+            let fields = need.accounts.sorted().compactMap { name in
+                logins[name].map { SystemSurvey.Requirement(kind: .login, subject: name, names: $0.map(\.summary)) }
+            }
+            return (need.requirements + firewall + fields).map { (service: need.service.name, need: $0) }
         }
+        // The remedy is a fresh copy of the node's directory.
+        try store.shareSiteScript(with: node)
+        questions += try store.siteScript.requirements().map { (service: "all services", need: $0) }
         let unknown = needs.filter(\.surveys.isEmpty).map {
             SystemLack(of: $0.service.name, "no node has a record", remedy: "prepare the system by hand")
         }
@@ -254,7 +240,7 @@ struct SystemRecorder: SystemRecords {
         }
     }
 
-    private func compare(_ node: String, with requirements: [SystemSurvey.Requirement]) throws -> Comparison {
+    func compare(_ node: String, with requirements: [SystemSurvey.Requirement]) throws -> Comparison {
         let comparison: Comparison = try RecordProgram.newSurvey.ask(
             requirements.map { try JSON.line($0) },
             over: access(node).shell,

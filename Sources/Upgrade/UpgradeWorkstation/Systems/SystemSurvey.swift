@@ -1,3 +1,5 @@
+import Reporting
+
 /// What the services need of an old node, as Scripts/old_survey.py prints it. It has names, but no file's content.
 struct SystemSurvey: Codable, Sendable {
     /// A file, a link, or a directory with all that it holds.
@@ -48,7 +50,9 @@ struct SystemSurvey: Codable, Sendable {
     /// Something that no sound system can lack. Scripts/new_survey.py looks for it.
     struct Requirement: Codable, Sendable {
         enum Kind: String, Codable, Sendable {
-            case user, group, members, file, input, host, passwords, secret, storage, agent, firewall
+            case user, group, members, file, input, host, passwords, secret, storage, agent, firewall, login, site
+            /// A file that is left to the administrator: the site's own, or one of which each system has a version.
+            case added, edited
         }
 
         var kind: Kind
@@ -71,6 +75,7 @@ struct SystemSurvey: Codable, Sendable {
                 return "give these files another owner on the old side, if the service needs them"
             }
             if kind == .firewall { return "enable firewalld or ufw, and run prepare.sh again" }
+            if [.login, .site].contains(kind) { return "copy the node's directory again, and run its prepare.sh" }
             return [.secret, .storage].contains(kind)
                 ? "compare it with the record's files.tar" : "run a fresh copy of prepare.sh, or fix that by hand"
         }
@@ -114,7 +119,7 @@ struct SystemSurvey: Codable, Sendable {
 
         var ipv4: Family
         var ipv6: Family
-        /// By their variable in /etc/sysconfig/nfs.
+        /// Those that the site has fixed, by their variable in /etc/sysconfig/nfs.
         var nfsPorts: [String: UInt16] = [:]
         /// Whether hosts.deny or hosts.allow refuses anybody.
         var hasWrappers = false
@@ -138,8 +143,12 @@ struct SystemSurvey: Codable, Sendable {
     var oversized: [String] = []
     /// The site's files that mention no service, and are not restored. Nil in a record of release 0.5.0.
     var otherFiles: [String]?
+    /// Those of `leftBehind` that no system has by itself. Nil in a record of version 1.1.0.
+    var added: [String]?
     /// By path, the reason.
     var leftOut: [String: String] = [:]
+    /// Those of `leftOut` that have only rotated logs. Nil in a record of version 1.1.0.
+    var logs: [String]?
     /// Those of `leftOut` that are a service's own. Nil in a record of version 1.1.0.
     var missing: [String]?
     /// When the survey began, by the node's clock. Nil in a record of version 1.1.0.
@@ -147,6 +156,8 @@ struct SystemSurvey: Codable, Sendable {
 
     var trees: Set<Tree> { Set(services.values.flatMap(\.trees)) }
     var leftBehind: [String] { Set(services.values.flatMap { $0.leftBehind ?? [] } + (otherFiles ?? [])).sorted() }
+    /// What is left out, and may matter to a service.
+    var omissions: [String] { Set(leftOut.keys).subtracting(logs ?? []).sorted() }
     /// Each continues a sentence about the survey.
     var cuts: [String] {
         services.flatMap { name, service in (service.cuts ?? []).map { "has stopped at a limit for \(name): \($0)" } }
@@ -170,6 +181,15 @@ struct SystemRecord: Codable, Sendable {
     var takenAt: Double?
     /// By path, the versions that a tree has had while its service ran here.
     var history: [String: [String]] = [:]
+
+    /// A sentence for each limit at which the survey of any node has stopped.
+    static func cuts(in records: [String: SystemRecord]) -> [String] {
+        var nodes: [String: [String]] = [:]
+        for (node, record) in records {
+            for cut in record.survey.cuts { nodes[cut, default: []].append(node) }
+        }
+        return nodes.map { "the survey of \(Phrase.shortList($1.sorted())) \($0)".visible }.sorted()
+    }
 
     mutating func update(with new: SystemSurvey, running: Set<String>, at time: Double) {
         let former = survey.services.values.flatMap(\.requirements).filter { $0.kind == .passwords }

@@ -14,7 +14,7 @@ from file_index import BLOCK, DIGEST_LENGTH, SERVING, checksum, entries_in, flus
 from file_rules import ABSENT, DIRECTORY, LINK, MOUNT, REGULAR, Entry, is_below
 from node_text import decode, encode, ordered, read
 from old_files import STATE
-from path_kinds import COMMON, HOLDING, SYSTEM, ancestors
+from path_kinds import COMMON, GUARDED, HOLDING, SYSTEM, ancestors
 
 MYPY = False
 if MYPY:
@@ -173,13 +173,22 @@ class Delivery:
         for entry in guarded:
             require_accounts(entry)
 
+    def may_be_of_package(self, path):
+        # type: (str) -> bool
+        """Whether the new system has a file among its own settings that no old one has given it."""
+        present = self.index[path]
+        is_foreign = present.is_adapted and present.kind != ABSENT and path not in self.index.restored
+        return bool(self.index.is_new and is_foreign and GUARDED.match(path))
+
     def without_busy(self, entries):
         # type: (list[Entry]) -> list[Entry]
         """Only a setting or a program that another service has too may be in use."""
         index = self.index
         free = []
         for entry in entries:
-            if entry.path not in index.busy or entry.has_content_of(index[entry.path]):
+            if self.may_be_of_package(entry.path) and not entry.has_content_of(index[entry.path]):
+                self.left.append(entry.path)
+            elif entry.path not in index.busy or entry.has_content_of(index[entry.path]):
                 free.append(entry)
             elif is_below(entry.path, index.rules.common) and index.rules.is_setting(index[entry.path]):
                 self.left.append(entry.path)

@@ -29,7 +29,9 @@ from path_kinds import (
     COMMON,
     COMPANION,
     DISTRIBUTION,
+    GUARDED,
     INIT_FUNCTIONS,
+    SETTINGS,
     SYSTEM,
     ancestors,
     has_program,
@@ -90,6 +92,10 @@ def fingerprint(path: str) -> str:
     return DIRECTORY if os.path.exists(path) else ""
 
 
+def is_data(path: str, example: str) -> bool:
+    return may_be_written(path, has_program(os.lstat(example).st_mode, read(example, 4)))
+
+
 def open_files() -> Set[str]:
     found = set()
     for link in glob.glob("/proc/[0-9]*/fd/*"):
@@ -123,6 +129,7 @@ class Restoration:
         self.ledger = Ledger()
         self.copies = "%s/replaced/%s-%d" % (STATE, time.strftime("%Y%m%d-%H%M%S"), os.getpid())
         self.busy = open_files()
+        self.has_served = any(read(index, 8) == "serving\n" for index in glob.glob(STATE + "/services/*"))
         self.written: List[str] = []
         self.kept: List[str] = []
         self.refused: List[str] = []
@@ -144,7 +151,7 @@ class Restoration:
         """The record of one service's node has outdated data of any other. `example` has the file's content."""
         if not is_within(path, self.options.common) or COMPANION.sub("", path) in self.options.written:
             return False
-        return may_be_written(path, has_program(os.lstat(example).st_mode, read(example, 4)))
+        return is_data(path, example)
 
     def set_aside(self, path: str) -> None:
         os.makedirs(os.path.dirname(self.copies + path), exist_ok=True)
@@ -184,9 +191,9 @@ class Restoration:
                     continue
                 # The new package's version of an unchanged default is the better one.
                 is_default = path in stock or bool(INIT_FUNCTIONS.match(path))
-                # In /usr, only what an earlier run has restored is known to belong to no package.
+                # Among the system's files, only what an earlier run has restored is known to belong to no package.
                 is_ours = self.options.command == "update" and path in self.ledger.files
-                replaces = trees[above[-1]] and (is_ours or not DISTRIBUTION.match(path))
+                replaces = trees[above[-1]] and (is_ours or not (DISTRIBUTION.match(path) or GUARDED.match(path)))
                 self.put(archive, member, path, replaces, is_default)
         self.refused += [tree for tree in trees if tree not in present]
         self.remove_all_but(present, {tree for tree in trees if tree in present})
@@ -222,6 +229,10 @@ class Restoration:
             wanted = fingerprint(draft)
             if (current and wanted == ours) or self.may_be_anothers(path, draft):
                 return
+            # A service has removed it since, and an outdated journal could damage its data.
+            if ours and not current and self.has_served and not (member.issym() or SETTINGS.match(path)):
+                if is_data(path, draft):
+                    return
             if current != wanted:
                 may_go = current == ours if ours else replaces and current != DIRECTORY
                 # The file of another service, which may run here, is not this one's to replace.
@@ -336,7 +347,7 @@ def main(arguments: List[str]) -> None:
         )
         return
     for path in work.kept:
-        say("kept %s, which differs from the record: it was edited, is in use, or is in /usr" % printable(path))
+        say("kept %s" % printable(path))
     for path in work.refused:
         say("refused %s: it is the system's own, lies behind a link, or is not in the archive" % printable(path))
     sys.exit(bool(work.refused))

@@ -12,8 +12,10 @@ import socket
 from typing import Any, Dict, List
 
 import new_firewall
-from new_files import Ledger, fingerprint
-from node_text import PASSWORD_FILE_LIMIT, answer, expanded, mentions, read, secrets_in, tokens
+from new_copies import is_carried_over
+from new_files import STATE, Ledger, fingerprint
+from new_logins import Logins
+from node_text import PASSWORD_FILE_LIMIT, answer, digest, expanded, mentions, read, secrets_in, tokens
 from path_kinds import ancestors
 
 Question = Dict[str, Any]
@@ -74,6 +76,24 @@ def members(question: Question) -> List[str]:
         except KeyError:
             pass
     return lacks
+
+
+def login(question: Question) -> List[str]:
+    if not LOGINS.differs(question["subject"], question["names"]):
+        return []
+    return ["%s has another password field, age or expiry in /etc/shadow than on the old node" % question["subject"]]
+
+
+def site(question: Question) -> List[str]:
+    """prepare.sh keeps the version that has last succeeded. A waiver must not cover the next one."""
+    path = STATE + "/site.sh"
+    if os.path.isfile(path) and digest(path, "sha256") == question["digest"]:
+        return []
+    return ["the present site.sh (checksum %s) has not run on this system" % question["digest"][:8]]
+
+
+def unrestored(question: Question) -> List[str]:
+    return [] if is_carried_over(question["subject"], question["kind"] == "edited", LEDGER) else [question["subject"]]
 
 
 def host(question: Question) -> List[str]:
@@ -168,10 +188,15 @@ def still_applies(question: Question) -> bool:
 
 
 LEDGER = Ledger()
+LOGINS = Logins()
 KINDS = {
     "user": account,
     "group": account,
     "members": members,
+    "login": login,
+    "site": site,
+    "added": unrestored,
+    "edited": unrestored,
     "host": host,
     "agent": agent,
     "firewall": firewall,

@@ -1,5 +1,6 @@
 """The firewall of an old node, for `SystemSurvey.Firewall`."""
 
+import glob
 import os
 import re
 
@@ -9,7 +10,18 @@ NOT_FOUND = 127 << 8
 LINE_LIMIT = 20000
 # The kernel's own rules of routing: local, main and default.
 STOCK_RULES = 3
-NFS_PORT = re.compile(r"""(?m)^[ \t]*(?:export )?(MOUNTD_PORT|STATD_PORT|LOCKD_(?:TCP|UDP)PORT)=["']?(\d{1,5})\b""")
+NFS_SETTINGS = ["/etc/sysconfig/nfs", "/etc/default/nfs-common", "/etc/default/nfs-kernel-server"]
+SETTING = r"(?m)^[ \t]*(?:export )?"
+STATD_OPTION = SETTING + r"(?:STATDARG|STATDOPTS)=[^#\n]*[\"' ]"
+LOCKD_OPTION = r"(?m)^[ \t]*(?:options lockd [^#\n]*|fs\.nfs\.)"
+# By the variable for each port, what else may precede its number.
+NFS_PORTS = {
+    "MOUNTD_PORT": SETTING + r"RPCMOUNTDOPTS=[^#\n]*[\"' ](?:-p *|--port[ =])",
+    "STATD_PORT": STATD_OPTION + "(?:-p *|--port[ =])",
+    "STATD_OUTGOING_PORT": STATD_OPTION + "(?:-o *|--outgoing-port[ =])",
+    "LOCKD_TCPPORT": LOCKD_OPTION + "nlm_tcpport *= *",
+    "LOCKD_UDPPORT": LOCKD_OPTION + "nlm_udpport *= *",
+}
 
 
 def run(command):
@@ -55,13 +67,25 @@ def family(tool, tables, option):
     return found
 
 
+def nfs_ports(text):
+    # type: (str) -> dict[str, int]
+    """The init scripts put a variable's port after the other options, so that one counts."""
+    ports = {}
+    for name, option in NFS_PORTS.items():
+        for start in (option, SETTING + name + "=[\"']?"):
+            for port in re.findall(start + r"(\d{1,5})\b", text):
+                if 0 < int(port) < 1 << 16:
+                    ports[name] = int(port)
+    return ports
+
+
 def describe_firewall():
     # type: () -> dict[str, object]
-    ports = [(name, int(port)) for name, port in NFS_PORT.findall(read("/etc/sysconfig/nfs"))]
+    files = ["/etc/modprobe.conf"] + glob.glob("/etc/modprobe.d/*.conf") + ["/etc/sysctl.conf"] + NFS_SETTINGS
     denies = re.search(r"(?m)^[ \t]*[^#\s]", read("/etc/hosts.deny"))
     return {
         "ipv4": family("iptables", "/proc/net/ip_tables_names", "-4"),
         "ipv6": family("ip6tables", "/proc/net/ip6_tables_names", "-6"),
-        "nfsPorts": dict([(name, port) for name, port in ports if 0 < port < 1 << 16]),
+        "nfsPorts": nfs_ports("\n".join([read(path) for path in files])),
         "hasWrappers": bool(denies or re.search(r"(?im)^[^#\n]*:[ \t]*deny\b", read("/etc/hosts.allow"))),
     }

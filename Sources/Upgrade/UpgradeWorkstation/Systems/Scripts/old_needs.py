@@ -13,7 +13,7 @@ from old_packages import BASE, Packages  # noqa: F401
 from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, INIT_FUNCTIONS, RUNTIME, SYSTEM, ancestors, is_within, own_tree
 
 # Python 2.3 has no imports in parentheses.
-from path_kinds import LOGS, SETTINGS, is_numbered  # isort: skip
+from path_kinds import GUARDED, LOGS, SETTINGS, is_numbered  # isort: skip
 
 SCAN_LIMIT = 1000
 PATH_LIMIT = 20000
@@ -33,6 +33,9 @@ OTHER_COMMAND = re.compile(r"""(?:\[|(?:system|open|exec)\()\s*["']([\w.-]+)["' 
 RELATIVE_INCLUDE = re.compile(r"""(?im)^[ \t]*!?include\w*[ \t=]+["']?(\w[^\s"';]*)""")
 IMPORT = re.compile(r"(?m)^[ \t]*(?:import|from|use|require) +([\w:, ]+)")
 LOCALE = re.compile(r"\b[a-z]{2,3}_[A-Z]{2}\.(?:UTF|utf|ISO|iso|EUC|euc)[\w-]+")
+# A server fills in the name of a user or a host, as in keys/%u. In a script, a dollar sign may stand for anything.
+PLACEHOLDER = re.compile(r"%[\w(].*")
+PLACEHOLDER_IN_ETC = re.compile(r"[%$].*")
 # In a service's settings, these are names of a pid file and of a socket.
 ENDPOINT = re.compile(r".*\.(pid|sock)$")
 
@@ -73,6 +76,8 @@ class Needs:
         self.trees = {}  # type: dict[str, None]
         # The files that the site has changed, although a package of the new system has to bring them.
         self.edited = {}  # type: dict[str, None]
+        # The site's files that it names among the system's jobs, logins and the like, which no new system gets.
+        self.withheld = {}  # type: dict[str, None]
         # Directories and files that are needed without their content.
         self.places = {}  # type: dict[str, bool]
         self.state = []  # type: list[str]
@@ -119,24 +124,44 @@ class Needs:
                 self.temporary.append(path)
             if os.path.realpath("/etc/init.d") == os.path.realpath("/etc/rc.d/init.d"):
                 path = re.sub(r"^/etc/rc\.d/init\.d/", "/etc/init.d/", path)
-            if is_within(path, self.foreign) or (SYSTEM.match(path) and not path.startswith("/etc/alternatives/")):
+            if is_within(path, self.foreign) or (self.is_systems(path) and not path.startswith("/etc/alternatives/")):
+                if may_be_data and SYSTEM.match(os.path.dirname(path)) and not self.packages.owner(path):
+                    self.withheld[path] = None
                 break
             links = [above for above in ancestors(path) if above != "/etc/init.d" and os.path.islink(above)]
             if not links:
                 return path
             link = links[0]
-            if not (COMMON.match(link) or SYSTEM.match(link) or RUNTIME.match(link) or self.is_packaged(link)):
-                if not is_within(link, self.shared):
-                    self.trees[link] = None
-            path = os.path.join(os.path.realpath(os.path.dirname(link)), os.readlink(link)) + path[len(link) :]
+            target = os.path.join(os.path.realpath(os.path.dirname(link)), os.readlink(link))
+            if self.is_own_link(link, os.path.normpath(target)) and not is_within(link, self.shared):
+                self.trees[link] = None
+            path = target + path[len(link) :]
         return "/"
+
+    def may_be_of_package(self, path):
+        # type: (str) -> bool
+        """Without a package database, any file may."""
+        return bool(self.packages.owner(path)) or not self.packages.owner("/bin/bash")
+
+    def is_systems(self, path):
+        # type: (str) -> bool
+        return bool(SYSTEM.match(path) or (GUARDED.match(path) and self.may_be_of_package(path)))
+
+    def is_own_link(self, link, target):
+        # type: (str, str) -> bool
+        """In /usr, the links of ldconfig, of `alternatives` and to a package's directory are not the site's either."""
+        if COMMON.match(link) or self.is_systems(link) or RUNTIME.match(link):
+            return False
+        if not DISTRIBUTION.match(link):
+            return True
+        if self.may_be_of_package(link) or SYSTEM.match(target) or re.search(r"\.so(\.[\d.]+)?$", link):
+            return False
+        return not (self.is_packaged(target) and os.path.isdir(target))
 
     def is_packaged(self, path):
         # type: (str) -> bool
         """Whether a package of the new system has to bring it."""
-        if not DISTRIBUTION.match(path):
-            return False
-        return bool(self.packages.owner(path)) or not self.packages.owner("/bin/bash") or os.path.islink(path)
+        return bool(DISTRIBUTION.match(path)) and (self.may_be_of_package(path) or os.path.islink(path))
 
     def use_package(self, name, is_server=False):
         # type: (str, bool) -> None
@@ -168,6 +193,12 @@ class Needs:
         if is_named and path not in self.named_by:
             self.named_by[path] = source or ""
             self.scanned.pop(path, None)
+        link = os.path.join(os.path.realpath(os.path.dirname(given)), os.path.basename(given))
+        if link != path and link in self.trees and DISTRIBUTION.match(link):
+            # The link is restored, and so only its target has to come from a package.
+            given = path
+            if is_named:
+                self.named_by.setdefault(link, source or "")
         is_program = os.path.isfile(path) and os.access(path, os.X_OK)
         if is_within(path, self.shared):
             if is_program or is_own or SETTINGS.match(path):
@@ -219,6 +250,8 @@ class Needs:
         # type: (str, bool, bool) -> None
         self.trees[path] = None
         self.place(os.path.dirname(path))
+        if GUARDED.match(path):
+            self.name(own_tree(path))
         # Any client can put a path into a log.
         if INIT_FUNCTIONS.match(path) or (LOGS.match(path) and os.path.isfile(path) and not is_program):
             return
@@ -397,3 +430,19 @@ class Needs:
                     self.name(match, False, source)
             else:
                 self.name(path, source == "", source)
+                self.name_instances(path, source)
+
+    def name_instances(self, pattern, source):
+        # type: (str, str) -> None
+        """The files for which a path with a placeholder may stand. Their directory also gets those that come later."""
+        placeholder = (pattern.startswith("/etc/") and PLACEHOLDER_IN_ETC or PLACEHOLDER).search(pattern)
+        if not placeholder or self.packages.is_stock(source):
+            return
+        start = pattern[: placeholder.start()]
+        directory = os.path.dirname(start)
+        if COMMON.match(directory) and GUARDED.match(directory):
+            paths = [directory + "/" + name for name in names_in(directory)]
+            for path in [path for path in paths if path.startswith(start)]:
+                self.name(path, False, source)
+        else:
+            self.name(directory)

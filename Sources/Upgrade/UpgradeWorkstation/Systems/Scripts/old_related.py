@@ -9,7 +9,7 @@ from old_accounts import name_of
 from old_files import walk
 from old_needs import Needs  # noqa: F401
 from old_packages import Packages  # noqa: F401
-from path_kinds import COMMON, DISTRIBUTION, INIT_FUNCTIONS, SYSTEM, own_tree
+from path_kinds import COMMON, DISTRIBUTION, GUARDED, INIT_FUNCTIONS, SYSTEM, own_tree
 
 CRONTABS = "/var/spool/cron"
 PLACES = ["/etc", CRONTABS, "/usr/local/bin", "/usr/local/sbin", "/usr/local/etc", "/root/bin"]
@@ -17,6 +17,10 @@ PLACES = ["/etc", CRONTABS, "/usr/local/bin", "/usr/local/sbin", "/usr/local/etc
 SETTLED = re.compile(
     r"/etc/(g?shadow|passwd|group|sub[ug]id|hosts|fstab|mtab|shells|blkid|lvm|selinux|prelink)\b"
     r"|/etc/cluster/(\.?cluster\.conf|[^/]+/[^/]+:)|.*(~|\.(rpm|dpkg-|ucf-)\w+)$"
+    r"|/etc/(rc\.d/)?init\.d/(cman|ccsd|fenced|qdiskd|rgmanager|cpglockd|clvmd|cmirrord?|gfs2?|openais|corosync)$"
+    r"|/etc/(\.[^/]+|ca-certificates\.conf|python3?/debian_config|mailcap|papersize|kernel-img\.conf)$"
+    r"|/etc/(xml|sgml|gconf|gtk-2\.0|pango|console-setup|initramfs-tools)/|/etc/default/(keyboard|console-setup)$"
+    r"|/etc/sysconfig/(hwconf|firstboot|system-config-\w+|rhn/.*)$"
 )
 SITES_OWN = re.compile(r"/(usr/local|root|var/spool|etc/(cluster|cron\.\w+|logrotate\.d|sudoers\.d))/")
 LIMITS = "/etc/security/limits"
@@ -44,7 +48,7 @@ class Related:
         if size > TEXT_LIMIT:
             if SITES_OWN.match(path) and not self.packages.owner(path):
                 self.large.append(path)
-        elif ("\0" not in text or SITES_OWN.match(path)) and not self.packages.is_stock(path):
+        elif size and ("\0" not in text or SITES_OWN.match(path)) and not self.packages.is_stock(path):
             self.texts[path] = "\0" not in text and COMMENT.sub("", text) or ""
 
     def others(self, saved):
@@ -53,7 +57,17 @@ class Related:
         paths = [path for path in self.texts if self.listed_name(path) not in saved and path not in self.found]
         # Without a package database, every file of /etc would count as the site's.
         has_packages = bool(self.packages.versions)
-        return ordered([path for path in paths if SITES_OWN.match(path) or (has_packages and not SYSTEM.match(path))])
+        settings = [path for path in paths if has_packages and not (SYSTEM.match(path) or GUARDED.match(path))]
+        # A package has no checksum for a file that its own scripts write.
+        settings = [path for path in settings if not self.packages.owner(path) or self.packages.is_edited(path)]
+        return ordered([path for path in paths if SITES_OWN.match(path)] + settings)
+
+    def is_added(self, path):
+        # type: (str) -> bool
+        """Whether a new system has a file of that name only if the site has put it there."""
+        if self.packages.owner(path):
+            return False
+        return bool(SITES_OWN.match(path) or not SYSTEM.match(path) or SYSTEM.match(os.path.dirname(path)))
 
     def files(self, service, needs, saved):
         # type: (dict[str, list[str]], Needs, dict[str, bool]) -> list[str]
@@ -63,6 +77,7 @@ class Related:
         paths = [path for path in paths if self.is_distinctive(path)]
         texts = dict([(path, text) for path, text in self.texts.items() if self.listed_name(path) not in saved])
         found = self.mentioning(texts, names + paths + service.get("address", []))
+        found += [path for path in needs.withheld if path in texts]
         for path, text in texts.items():
             parent = os.path.dirname(SYSTEM.match(path) and path or own_tree(path))
             is_namesake = [word for word in re.split(r"[/._-]", path[len(parent) :]) if word in names]

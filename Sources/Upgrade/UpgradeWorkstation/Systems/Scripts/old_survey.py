@@ -236,7 +236,8 @@ class Survey:
                 and os.path.isfile(path)
                 and not self.packages.is_stock(path)
             ):
-                if (path.startswith("/etc/") or path in needs.own_programs) and not path.endswith("/functions"):
+                is_needed = path.startswith("/etc/") or path in needs.own_programs or os.path.islink(path)
+                if is_needed and not path.endswith("/functions"):
                     found.append({"kind": "file", "subject": path, "source": source})
         for path in [path for path in needs.inputs if not is_within(path, self.loose)]:
             # A package's next version may keep other files.
@@ -245,7 +246,7 @@ class Survey:
                     found.append({"kind": "input", "subject": path})
         # A test start has no other party that could reject a password, and no client that would miss the data.
         for path in ordered([path for path in needs.named_by if path in needs.trees]):
-            if not self.packages.is_stock(path) and "\0" not in read(path):
+            if not (self.packages.is_stock(path) or os.path.islink(path)) and "\0" not in read(path):
                 secrets = secrets_in(path)
                 subject = "passwords are in " + path
                 for name in needs.first(list(secrets), SECRETS_PER_FILE, subject, "the others are not compared"):
@@ -301,10 +302,10 @@ def main(arguments):
         etc += walk(path, [], 1)
     covered = list(survey.counted) + list(survey.left_out) + left_behind
     survey.left_out.update(Unsaved(survey.packages, covered, survey.shared + survey.foreign + survey.loose).found)
-    for path in list(survey.left_out):
-        if survey.logs.has_only_logs(path, survey.shared + survey.foreign):
-            survey.left_out[path] = "has only logs that logrotate rotates"
-    survey.left_out.update(unmounted_data(survey.shared, survey.foreign))
+    logs = [path for path in survey.left_out if survey.logs.has_only_logs(path, survey.shared + survey.foreign)]
+    survey.left_out.update(dict.fromkeys(logs, "has only logs that logrotate rotates"))
+    unmounted = unmounted_data(survey.shared, survey.foreign)
+    survey.left_out.update(unmounted)
     # The new package's script of that name would read other settings.
     scripts = [path for _, needs in examined for path in needs.own_programs if needs.named_by.get(path) == ""]
     stock = [path for path in ordered(list(survey.counted)) if is_default(path, survey.packages)]
@@ -319,7 +320,9 @@ def main(arguments):
             "etcVersion": version(worth_saving(etc)),
             "oversized": oversized,
             "otherFiles": others[:FILE_LIMIT],
+            "added": [path for path in left_behind if survey.related.is_added(path)],
             "leftOut": survey.left_out,
+            "logs": [path for path in ordered(logs) if path not in unmounted],
             "missing": survey.missing,
             "start": start,
         }

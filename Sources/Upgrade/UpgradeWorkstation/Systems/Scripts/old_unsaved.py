@@ -12,11 +12,21 @@ from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, RUNTIME, SYSTEM, ancest
 # The tools of every system write these.
 GENERATED = re.compile(
     r".*(\.py[co]|/__pycache__|/lost\+found)$|/usr/.*[./]cache$|/usr/share/(mime|info/dir)$|/var/cache/man$"
+    r"|/var/lib/(pam|ucf|python|shells\.state|(sgml|xml)-\w+|insserv|initramfs-tools|alternatives|man-db|vim)$"
+    r"|/var/lib/(u?random(-seed)?|logrotate(\.status)?|[ms]locate|dhclient|plymouth|stateless|readahead|prelink)$"
+    r"|/var/lib/(ntp|chrony|rhsm|authconfig|dbus|hal|polkit-1|PackageKit|udisks|sudo|ricci|openais|misc/prelink\.\w+)$"
+    r"|/var/(db/sudo|spool/(anacron|abrt|plymouth|up2date)|cache/(debconf|apparmor|hald|logwatch))$"
+    r"|/var/(log/(sa|audit|journal|anaconda|prelink|ConsoleKit|rhsm)|backups/(dpkg|apt|alternatives)\.[^/]*)$"
+    r"|/\.(autofsck|autorelabel|readahead\w*)$|/root/(anaconda-ks\.cfg|install\.log[^/]*|\.t?cshrc)$"
+    r"|/(root|home/[^/]+)/\.(\w*history|viminfo|lesshst|cache|rnd|Xauthority|sudo_as\w+|ssh/known_hosts(\.old)?)$"
 )
+HOME = re.compile("/home/[^/]+/")
 KERNELS_OWN = re.compile(r"(?m)^\S+ (\S+) (?:proc|sysfs|cgroup2?|devpts|\w*(?:config|debug|pipe|selinux)fs) ")
 # With more files than this, their directory is named instead.
 FILES_BY_NAME = 3
 ENTRIES_BELOW_MOUNT_POINT = 1000
+# A directory with more entries is the site's, whatever they are.
+ENTRIES_OF_A_TOOL = 50
 LOCAL_DISK = re.compile(r"(?m)^[ \t]*((?:/dev/|LABEL=|UUID=)\S+)[ \t]+(/\S*)[ \t]+(?:ext\d|xfs|reiserfs|jfs|btrfs)\b")
 
 
@@ -27,6 +37,15 @@ def is_directory(path):
         return stat.S_ISDIR(os.lstat(path).st_mode)
     except EnvironmentError:
         return False
+
+
+def is_generated(path):
+    # type: (str) -> bool
+    """Whether a tool has written the file, or useradd has copied it."""
+    if [above for above in ancestors(path) if GENERATED.match(above)]:
+        return True
+    model = HOME.sub("/etc/skel/", path)
+    return model != path and os.path.isfile(model) and not os.path.islink(path) and read(model) == read(path)
 
 
 def unmounted_data(shared, foreign):
@@ -52,6 +71,7 @@ class Unsaved:
         """`covered` are saved, or named already. `mounts` are not entered, but what lies beside them is local."""
         self.packages = packages
         mounts = mounts + KERNELS_OWN.findall(read("/proc/mounts"))
+        self.mounts = mounts
         self.covered = dict.fromkeys(covered + mounts + ["/etc"])
         # By path, the reason.
         self.found = {}  # type: dict[str, str]
@@ -77,6 +97,12 @@ class Unsaved:
             return True
         return bool(SYSTEM.match(path) or RUNTIME.match(path) or GENERATED.match(path))
 
+    def has_own_files(self, directory):
+        # type: (str) -> bool
+        entries = walk(directory, self.mounts, ENTRIES_OF_A_TOOL)
+        files = [path for path, status in entries if not stat.S_ISDIR(status.st_mode) and not is_generated(path)]
+        return len(entries) > ENTRIES_OF_A_TOOL or bool(files)
+
     def search(self, directory):
         # type: (str) -> list[str]
         """Returns the directories in it that the site shares with the system. Any other is named as a whole."""
@@ -92,7 +118,7 @@ class Unsaved:
             if stat.S_ISDIR(status.st_mode):
                 if path in self.parents or COMMON.match(path) or self.packages.owner(path):
                     shared.append(path)
-                elif names_in(path):
+                elif self.has_own_files(path):
                     self.found[path] = "is named by no service"
             elif stat.S_ISREG(status.st_mode) and status.st_size:
                 if not (self.packages.owner(path) or DISPOSABLE.match(path)):

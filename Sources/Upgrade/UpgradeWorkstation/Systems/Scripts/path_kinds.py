@@ -13,15 +13,17 @@ def _trees(patterns):
 # generate their files in /etc/cluster/TYPE/TYPE:NAME.
 SYSTEM = _trees(r"""
     /(boot|dev|proc|sys|selinux|tmp) /(usr/)?lib(64)?/(modules|firmware|systemd|udev|locale|gconv|security)
-    /etc/(passwd|group|shadow|gshadow|subuid|subgid|sudoers|login\.defs|shells|securetty|skel|security)(-|\.d)?
+    /etc/(passwd|group|shadow|gshadow|subuid|subgid|sudoers|login\.defs|shells|securetty|skel)(-|\.d)?
+    /etc/(ssh/(sshd?_config(\.d)?|sshrc|ssh_host_((rsa|dsa|ecdsa|ed25519)_)?key[^/]*)|security/(opasswd|[^/]+\.d))
     /etc/(fstab|mtab|crypttab|inittab|init|rc|rc\.local|rc\.sysinit|rc.\.d|systemd|udev|lvm|blkid|iscsi|machine-id)
-    /etc/(ld\.so|pam|grub|modprobe|modules|multipath|mdadm|drbd|dracut|sysctl|yum|cron|anacron|logrotate|prelink)[^/]*
+    /etc/(ld\.so|pam|grub2?|modprobe|modules|multipath|mdadm|drbd|dracut|sysctl|yum|(ana)?cron(tab)?)([._-][^/]*)?
     /etc/(hosts|host\.conf|hostname|resolv\.conf|nsswitch\.conf|gai\.conf|networks?|NetworkManager|services|protocols)
-    /etc/(profile|bashrc|bash\.bashrc|environment|inputrc|localtime|timezone|adjtime|locale\.\w+|issue|motd)(\.d)?
-    /etc/([^/]*-release|debian_version|alternatives|apt|dpkg|dnf|rpm|selinux|apparmor(\.d)?|audit|ssh|ufw|firewalld)
-    /etc/(r?syslog\.(conf|d)|tmpfiles\.d|dbus-1|exports|corosync|pacemaker|ringbridge|rc\.d/rc[^/]*)
+    /etc/(bashrc|bash\.bashrc|environment|inputrc|localtime|timezone|adjtime|locale\.\w+|issue|motd)(\.d)?
+    /etc/([^/]*-release|debian_version|alternatives|apt|dpkg|dnf|rpm|selinux|apparmor(\.d)?|audit|ufw|firewalld)
+    /etc/((r?syslog|logrotate)\.conf|profile|prelink\.[^/]*|tmpfiles\.d|exports|corosync|pacemaker|ringbridge)
+    /etc/rc\.d/rc[^/]*
     /etc/cluster/(\.?cluster\.conf[^/]*|cman-notify\.d|[^/]+/[^/]+:[^/]*)
-    /etc/sysconfig/(network[^/]*|init|i18n|clock|keyboard|kernel|grub|selinux|ip6?tables[^/]*|authconfig|sshd)
+    /etc/sysconfig/(network(ing|-[^/]*)?|init|i18n|clock|keyboard|kernel|grub|selinux|ip6?tables[^/]*|authconfig|sshd)
     /etc/sysconfig/(cman|cluster|rgmanager|corosync|pacemaker) /etc/default/(rcS|locale|grub|useradd|ssh|nss)
     /etc/(pki|ssl)/(.*/)?(ca-bundle[^/]*|ca-certificates\.crt|ca-trust|openssl\.cnf|nssdb|rpm-gpg)
     /var/(lib|log|cache|db)/(rpm|dpkg|apt|yum|dnf|systemd|nscd|sss|nfs|cluster[^/]*|corosync|pacemaker|ringbridge[^/]*)
@@ -29,6 +31,10 @@ SYSTEM = _trees(r"""
     /(var/)?run/(cluster|systemd|nscd|dbus|user)
     /usr/share/cluster /root/\.(bash[^/]*|profile) /root/\.ssh/authorized_keys2?
 """)
+# A site may keep a service's files in these directories of the system, without harm to a node's boot or logins. Only a
+# file of no package goes to a new system, where it replaces none.
+_GUARDED = r"/etc/(ssh|security|profile\.d|logrotate\.d|r?syslog\.d|dbus-1)"
+GUARDED = _trees(_GUARDED)
 # Many programs share these directories, so none is taken as a whole.
 COMMON = re.compile(
     "(%s)$"
@@ -39,6 +45,7 @@ COMMON = re.compile(
         /var/(cache|db|empty|lib|local|lock|log|mail|opt|run|spool|tmp)
         /etc/(cluster|default|sysconfig|opt|rc\.d|(rc\.d/)?init\.d|xinetd\.d|(pki|pki/tls|ssl)(/certs|/private)?)
         """.split()
+        + [_GUARDED]
     )
 )
 DISTRIBUTION = _trees(r"/(s?bin|lib|lib32|lib64) /usr(?!/local(/|$))")

@@ -80,7 +80,8 @@ choose_id() {
         elif [ "$1" = passwd ]; then
             fail "$2 cannot have uid $3, which its shared files have, because $obstacle. \`apply\` prints the remedy"
         else
-            note "the group $2 cannot have gid $3, because $obstacle. If that matters, \`apply\` prints the remedy"
+            # If that matters, `apply` says so, and prints the remedy.
+            say "the group $2 cannot have gid $3, because $obstacle"
         fi
     fi
     [ -z "$(id_of "$1" "$2")" ] || return
@@ -92,31 +93,26 @@ choose_id() {
 # Usage: group NAME GID fixed|preferred
 group() {
     choose_id group "$1" "$2" "$3" || return 0
-    groupadd -g "$id" -- "$1" || block "the group $1 cannot be created"
+    run groupadd -g "$id" -- "$1" || block "the group $1 cannot be created"
 }
 
 old_file() { tar -xOf "$here/etc.tar" ".$1" 2> /dev/null; }
 
-# Usage: user NAME UID fixed|preferred GROUP HOME SHELL. A new account gets its old password and expiry.
+# Usage: user NAME UID fixed|preferred GROUP HOME SHELL
 user() {
-    local entry primary="$4" unfinished="$state/lacks-password-$1"
+    local primary="$4"
     # FTP servers refuse a user whose shell this file lacks.
     ! old_file /etc/shells | grep -qxF -- "$6" || add_line /etc/shells "$6"
-    entry=$(old_file /etc/shadow | name=$1 awk -F: '$1 == ENVIRON["name"] { print; exit }')
-    if choose_id passwd "$1" "$2" "$3"; then
-        [ -n "$(id_of group "$primary")" ] || primary=$(id -g nobody)
-        : > "$unfinished"
-        # Without -l, a large uid makes lastlog huge.
-        useradd -l -M -K UID_MIN=1 -K SUB_UID_COUNT=0 -K SUB_GID_COUNT=0 -u "$id" -g "$primary" -d "$5" -s "$6" \
-            -e "$(printf %s "$entry" | cut -d: -f8)" -- "$1" || { block "the user $1 cannot be created" && return; }
-    fi
-    [ -e "$unfinished" ] || return 0
-    case $entry in
-        "$1:\$"*)
-            printf '%s\n' "$entry" | cut -d: -f1,2 | chpasswd -e || { fail "$1 has not got its password" && return; }
-            ;;
-    esac
-    rm "$unfinished"
+    choose_id passwd "$1" "$2" "$3" || return 0
+    [ -n "$(id_of group "$primary")" ] || primary=$(id -g nobody)
+    # Without -l, a large uid makes lastlog huge.
+    run useradd -l -M -K UID_MIN=1 -K SUB_UID_COUNT=0 -K SUB_GID_COUNT=0 -u "$id" -g "$primary" -d "$5" -s "$6" \
+        -- "$1" || block "the user $1 cannot be created"
+}
+
+passwords() {
+    run python3 -B -E "$here/new_logins.py" "$here/shadow" "$copies" ||
+        fail 'the accounts have not got their old passwords'
 }
 
 # Usage: members GROUP USER...

@@ -16,7 +16,7 @@ is_installed() {
 is_available() {
     case $manager in
         apt)
-            [ -n "$has_lists" ] || apt-get -qq update || note 'apt-get update has failed'
+            [ -n "$has_lists" ] || apt-get -qq update || note "apt-get update has failed: see $log"
             has_lists=yes
             apt-cache policy -- "$1" | grep -A2 -xF -- "$1:" | grep -q 'Candidate: [0-9]'
             ;;
@@ -38,9 +38,9 @@ allow_starts() {
 
 install_now() {
     local status
-    [ "$manager" = apt ] || { dnf -y --setopt=install_weak_deps=False install "$@"; return; }
-    forbid_starts && dpkg --force-confold --configure --pending &&
-        apt-get -q -y --no-install-recommends --no-remove -o Dpkg::Options::=--force-confold install "$@"
+    [ "$manager" = apt ] || { run dnf -y --setopt=install_weak_deps=False install "$@"; return; }
+    forbid_starts && run dpkg --force-confold --configure --pending &&
+        run apt-get -q -y --no-install-recommends --no-remove -o Dpkg::Options::=--force-confold install "$@"
     status=$?
     allow_starts
     return $status
@@ -119,7 +119,17 @@ program() {
             [ ! -x "$found" ] || { link "$path" "$found" && return; }
         done
     done
-    gap "the services name $path, which this system lacks"
+    lacking_programs=$lacking_programs$path$newline
+}
+
+# The site's script may have installed those that `program` has not found.
+require_programs() {
+    local path
+    while IFS= read -r path; do
+        [ -z "$path" ] || [ -e "$path" ] || gap "the services name $path, which this system lacks: install it"
+    done << END
+$lacking_programs
+END
 }
 
 # Usage: fence_agents PATH... The record lacks an agent that was a link, or came from a vendor's package.

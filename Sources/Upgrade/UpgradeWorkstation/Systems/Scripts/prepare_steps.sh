@@ -12,19 +12,40 @@ lvm_mark='# set by prepare.sh'
 newline='
 '
 option=${1-} failures='' notes='' shared='' claimed='' has_lists='' node_addresses='' is_blocked=false has_gaps=false
+lacking_programs='' kept='' said='' log=/dev/null log_start=0 has_ended=false
+# The administrator's terminal, once the tools' output goes to the log.
+exec 3>&1 4>&2
 
 has() { command -v "$1" > /dev/null; }
 say() { printf '%s\n' "$1"; }
 note() { notes="${notes}note: $1$newline"; }
-fail() { failures="${failures}FAILED: $1$newline"; }
+# With the last words of the tool that has just failed, unless an earlier failure has had the same.
+fail() {
+    case $failures in *"$newline$said$newline"*) said='' ;; esac
+    failures="${failures}FAILED: $1$newline${said:+$said$newline}" said=''
+}
 # For something that the services may or may not need.
 gap() { note "$1" && has_gaps=true; }
 # For a failure after which later steps would do what no further run could undo.
 block() { fail "$1" && is_blocked=true; }
 stop_if_blocked() { ! $is_blocked || { note 'the later steps have not run' && finish; }; }
-try() { "$@" || { fail "$*" && return 1; }; }
-refuse() { say "prepare.sh: $1" >&2 && exit 2; }
+try() { run "$@" || { fail "$*" && return 1; }; }
+refuse() { has_ended=true && say "prepare.sh: $1" >&4 && exit 2; }
 is_active() { [ -d /run/systemd/system ] && systemctl -q is-active -- "$1"; }
+
+# A daemon that inherited the terminal would keep ssh from ending.
+run() {
+    local status
+    say "+ $*" >> "$log"
+    log_start=$(wc -c < "$log") said=''
+    "$@" 3>&- 4>&- && return
+    status=$?
+    said=$(printed | grep . | tail -n 8 | cut -c -200 | tr -c '[:print:]\n' '?' | sed 's/^/    /')
+    return $status
+}
+
+# The output of the last `run`.
+printed() { tail -c "+$((log_start + 1))" "$log"; }
 
 # Debian's own corosync.conf has a cluster called `debian`, which runs as soon as it is installed.
 has_joined() { is_active pacemaker && ! grep -qs 'cluster_name: debian$' /etc/corosync/corosync.conf; }
@@ -65,8 +86,11 @@ begin() {
         gap 'this system has neither apt nor dnf: install the equivalents of the packages in prepare.sh, and repeat it'
     fi
     install -d -m 700 $state && cd / || exit
-    exec < /dev/null
-    trap allow_starts EXIT
+    log=$state/prepare.log
+    (umask 077 && date >> $log) || exit
+    say "Preparing $1. The tools write to $log."
+    exec < /dev/null >> $log 2>&1
+    trap 'allow_starts; $has_ended || say "prepare.sh has ended early: read $log, and run this again." >&4' EXIT
     trap 'exit 1' HUP INT TERM
     # A minimal RHEL lacks it, and the accounts need it.
     has tar || packages $manager tar
@@ -75,8 +99,9 @@ begin() {
 }
 
 finish() {
+    exec >&3
+    has_ended=true
     printf %s "$notes$failures"
-    [ ! -d $state/replaced ] || say "$state/replaced has the files that were replaced."
     [ -z "$failures" ] || { say 'The system is not prepared: fix the failures, and run this again.' && exit 1; }
     if $has_gaps; then say 'The script has done its part, but the system lacks what the notes name.'; else
         say 'The system is prepared.'
@@ -144,7 +169,7 @@ mount_points() {
 shared_groups() {
     local all='' name list='' text
     ! has vgs || all=$(vgs --noheadings -o vg_name) || [ -n "$all" ] || {
-        fail "vgs fails, so $lvm_conf has no volume_list yet" && return
+        fail "vgs fails, so $lvm_conf has no volume_list yet: see $log" && return
     }
     # shellcheck disable=SC2086
     for name in $(printf '%s\n' $all $2 | sort -u); do
@@ -168,17 +193,51 @@ shared_groups() {
     done
 }
 
-put() { python3 -B -E "$here/new_files.py" "$@" --shared="$shared" || fail "$1 $2 ${3-}: the cause is above"; }
+put() { run python3 -B -E "$here/new_files.py" "$@" --shared="$shared" || fail "$1 $2 ${3-}"; }
 
 # Usage: restore SOURCE PATH... [--bash]
 restore() {
     local source="$here/$1"
     shift
     put restore "$source.tar" "$@" --stock="$(cat "$source.stock")"
+    kept=$kept$(printed | sed -n 's/^kept //p')$newline
     for source; do
         relabel "$source"
         provide_loaders "$source"
     done
+}
+
+# Those that were edited, are in use, or may be a package's.
+name_kept_files() {
+    local names
+    names=$(printf %s "$kept" | awk 'NF && ++count <= 7 { list = list (count > 1 ? ", " : "") $0 }
+        END { print list (count > 7 ? " and " count - 7 " more" : "") }')
+    [ -z "$names" ] || note "this system keeps its own version of $names: make sure that the services can use it"
+}
+
+# Usage: lacking TEXT added=PATH|edited=PATH... TEXT continues the sentence that names those which are not here yet.
+lacking() {
+    local text="$1" names
+    shift
+    names=$(python3 -B -E "$here/new_copies.py" "$@") || { fail "the search for files has failed: see $log" && return; }
+    [ -z "$names" ] || note "this system lacks $names, $text"
+}
+
+# Usage: site_script NODE. scp follows the link site-latest.sh. tar and rsync do not, and so bring the other name.
+site_script() {
+    local script="$here/site-latest.sh" interpreter
+    [ -e $state/installed ] || : > $state/installed
+    [ -f "$script" ] && [ ! -L "$script" ] || script=$here/site.sh
+    grep -qsv '^[[:space:]]*\(#\|$\)' "$script" || return 0
+    rm -f $state/site.sh
+    # The copy may be on a file system that runs no programs.
+    interpreter=$(sed -n '1s/^#!//p' "$script")
+    # shellcheck disable=SC2086
+    if run env RINGBRIDGE_NODE="$1" RINGBRIDGE_PREPARATION="$here" ${interpreter:-sh -e} "$script"; then
+        try cp "$script" $state/site.sh
+    else
+        fail "site.sh has exited with $?: correct it in the plan's directory, and copy this directory again"
+    fi
 }
 
 # A program of a 32-bit node does not start on a 64-bit system without its loader. The file's start has that path.
@@ -273,13 +332,18 @@ needs_firewall() {
         gap "no firewall is enabled, so everybody can reach $*, unlike before: enable firewalld or ufw, and repeat this"
 }
 
+# Usage: nfs_setting SECTION KEY PORT. Sets `port`. One that nfs.conf already has stays.
+nfs_setting() {
+    has nfsconf || { gap "this system has no nfsconf: set the $2 of $1 to $3, and open it" && return 1; }
+    port=$(nfsconf --get "$1" "$2")
+    case $port in '' | 0) port=$3 && keep /etc/nfs.conf && try nfsconf --set "$1" "$2" "$port" ;; esac
+}
+
 # Usage: nfs_port SECTION KEY PORT/PROTOCOL SOURCE... A client of NFS version 3 asks rpcbind for the ports of mounting
-# and locking, which would change with each start. A port that nfs.conf already has stays.
+# and locking, which would change with each start.
 nfs_port() {
     local port protocol="${3#*/}"
-    has nfsconf || { gap "this system has no nfsconf: give $1 a fixed port for $protocol, and open it" && return; }
-    port=$(nfsconf --get "$1" "$2")
-    case $port in '' | 0) port=${3%/*} && keep /etc/nfs.conf && try nfsconf --set "$1" "$2" "$port" || return ;; esac
+    nfs_setting "$1" "$2" "${3%/*}" || return
     shift 3
     open_port "$port/$protocol" "$@"
 }
