@@ -53,15 +53,17 @@ package struct BootCheck: Codable, Sendable, Equatable {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    var installation: ShellCommand {
-        let program = "exec(open('\(Self.directory)/boot_check.py').read())"
+    private static let writingPrograms: [ShellCommand] = {
+        let program = "exec(open('\(directory)/boot_check.py').read())"
         let launcher =
             "#!/bin/sh\n" + NodeScript.library(of: []) + EmbeddedFiles.boot_launcher_sh
             + "exec_python \(Shell.quoted(program)) \"$1\"\n"
-        let parts = [
-            Self.writing(EmbeddedFiles.boot_check_py, to: "boot_check.py"), Self.writing(launcher, to: "boot-check"),
-            update, ShellCommand(.cmanChanges, ["check_boots_of_\(side.rawValue)_system"], text: ""),
-        ]
+        return [writing(EmbeddedFiles.boot_check_py, to: "boot_check.py"), writing(launcher, to: "boot-check")]
+    }()
+
+    var installation: ShellCommand {
+        let activation = ShellCommand(.cmanChanges, ["check_boots_of_\(side.rawValue)_system"], text: "")
+        let parts = Self.writingPrograms + [update, activation]
         let text =
             switch side {
             case .old: "install /etc/rc?.d/S19ringbridge-boot, which bars the services that Pacemaker has"

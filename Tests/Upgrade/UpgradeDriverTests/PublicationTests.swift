@@ -113,7 +113,7 @@ import Testing
         cluster.oldSide.reboot([cluster["n2"]])
         #expect(!cluster["n2"].hasCman)
         #expect(try cluster.driver().status(isRunning: false).problems.contains { $0.text.contains("repairs that") })
-        #expect(try cluster.driver().apply().text.contains("n2: cman does not run: start it"))
+        #expect(try cluster.driver().apply().text.contains("n2: cman does not run: run `/etc/init.d/"))
         cluster.oldSide.join(cluster["n2"])
         #expect(try cluster.driver().apply().reason == .firstNode)
     }

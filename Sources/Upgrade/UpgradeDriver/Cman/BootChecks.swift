@@ -32,7 +32,7 @@ extension CmanState {
     func addingBootChecks(to step: Step) -> Step {
         guard hasTwoSides else { return step }
         var step = step
-        let update = Action.shell(.updateBootCheck(bootCheck(of: .new)), on: newNodes)
+        var update: [Action] { Action.shell(.updateBootCheck(bootCheck(of: .new)), on: newNodes) }
         switch (step.id, step.node) {
         case (.stage, let node?): step.actions += installingBootCheck(.new, on: [node])
         // The system may have been restored from an earlier backup.

@@ -11,15 +11,17 @@ struct CmanState {
     /// The node of the visit under way, which belongs to neither side.
     var visited: UpgradePlan.Node? { progress.visit.flatMap { plan[$0.node] } }
 
-    var upgradedNodes: [UpgradePlan.Node] { plan.nodes.filter { progress.upgraded.contains($0.name) && $0 != visited } }
+    var upgradedNodes: [UpgradePlan.Node] {
+        let (upgraded, away) = (progress.upgraded, progress.visit?.node)
+        return plan.nodes.filter { upgraded.contains($0.name) && $0.name != away }
+    }
 
     /// The two sides, without the nodes that are fenced.
     var newNodes: [UpgradePlan.Node] { upgradedNodes.filter { !journal.fencedNodes.contains($0.name) } }
 
     var oldNodes: [UpgradePlan.Node] {
-        plan.nodes.filter {
-            !progress.upgraded.contains($0.name) && $0 != visited && !journal.fencedNodes.contains($0.name)
-        }
+        let (upgraded, away, fenced) = (progress.upgraded, progress.visit?.node, journal.fencedNodes)
+        return plan.nodes.filter { !upgraded.contains($0.name) && $0.name != away && !fenced.contains($0.name) }
     }
 
     var nextNode: UpgradePlan.Node? { visited ?? plan.nodes.first { !progress.upgraded.contains($0.name) } }

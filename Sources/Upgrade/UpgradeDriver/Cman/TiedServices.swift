@@ -5,11 +5,13 @@ import Reporting
 extension CmanState {
     /// Nodes that are fenced count, because their services are missed.
     func hasOldNode(_ service: CmanPlan.Service) -> Bool {
-        service.nodes.contains { !progress.upgraded.contains($0) && $0 != visited?.name }
+        let (upgraded, away) = (progress.upgraded, progress.visit?.node)
+        return service.nodes.contains { !upgraded.contains($0) && $0 != away }
     }
 
     func hasNewNode(_ service: CmanPlan.Service) -> Bool {
-        service.nodes.contains { progress.upgraded.contains($0) && $0 != visited?.name }
+        let (upgraded, away) = (progress.upgraded, progress.visit?.node)
+        return service.nodes.contains { upgraded.contains($0) && $0 != away }
     }
 
     func isStranded(_ service: CmanPlan.Service, of handover: Int) -> Bool {
