@@ -143,6 +143,32 @@ import UpgradeDriver
         #expect(shadow().contains { $0.hasPrefix("p5:$1$own:") })
     }
 
+    @Test func theAccountsKeepTheirAuthorizedKeys() throws {
+        let shop = try RecordedShop()
+        for old in [shop.oak, shop.elm] {
+            try old.must(
+                """
+                printf '%s\\n' git:x:700:600::/home/git:/bin/sh eve:x:701:600::/home/eve:/bin/sh >> /etc/passwd
+                put /opt/private/file secret; put /home/git/.ssh/id_rsa secret; put /home/git/notes old
+                put /home/git/.ssh/authorized_keys 'command="cat /opt/private/file" ssh-rsa AAAA'
+                mkdir -p /home/eve/.ssh; ln -s /opt/private/file /home/eve/.ssh/authorized_keys
+                chown -R 700 /home/git; chmod 700 /home/git/.ssh; echo 'USERS="git eve"' >> /etc/init.d/till
+                """
+            )
+        }
+        try #require(try shop.record() == [:])
+        try prepare(shop)
+        #expect(shop.new["/home/git/.ssh/authorized_keys"]?.hasSuffix("AAAA\n") == true)
+        #expect(shop.new["/home/eve/.ssh/authorized_keys"] == nil)
+        #expect(shop.new["/opt/private/file"] == nil && shop.new["/home/git/.ssh/id_rsa"] == nil)
+        #expect(try shop.new.must("cd /home/git; stat -c %U . .ssh .ssh/*; stat -c %a .ssh") == "git\ngit\ngit\n700\n")
+
+        try shop.oak.must("echo ssh-rsa BBBB >> /home/git/.ssh/authorized_keys")
+        let giver = FileHolder(FileHost("oak", isNew: false), seenAt: 0, recordStart: 0)
+        _ = try shop.across.copyFiles(of: "service:till", from: giver, to: FileHost("elm", isNew: true), isLast: true)
+        #expect(shop.new["/home/git/.ssh/authorized_keys"]?.hasSuffix("BBBB\n") == true)
+    }
+
     /// A second sshd, whose script also names files of the system.
     @Test func aServicesFilesAmongTheSystemsAreRestoredButReplaceNoPackages() throws {
         let shop = try RecordedShop()

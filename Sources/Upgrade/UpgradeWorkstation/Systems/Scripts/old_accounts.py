@@ -80,6 +80,14 @@ class Accounts:
                 if word in ids and (word in likely or SITE_IDS[0] <= ids[word] < SITE_IDS[1]):
                     used.setdefault(ids[word], "")
 
+    def homes(self):
+        # type: () -> list[str]
+        """Those of the local users so far, except root's."""
+        names = [name for name, uid in self.local_users.items() if uid and uid in self.users]
+        rows = [line.split(":") for line in read("/etc/passwd", PASSWORD_FILE_LIMIT).splitlines()]
+        wanted = dict.fromkeys(names)
+        return ordered([row[5] for row in rows if row[6:] and row[0] in wanted])
+
     def describe(self, mounts):
         # type: (list[str]) -> dict[str, object]
         """With the members of the groups, and those who live on `mounts`. An id without a name needs no account."""

@@ -13,7 +13,7 @@ from old_packages import BASE, Packages  # noqa: F401
 from path_kinds import COMMON, DISPOSABLE, DISTRIBUTION, INIT_FUNCTIONS, RUNTIME, SYSTEM, ancestors, is_within, own_tree
 
 # Python 2.3 has no imports in parentheses.
-from path_kinds import GUARDED, LOGS, SETTINGS, is_numbered  # isort: skip
+from path_kinds import GUARDED, KEYS, LOGS, SETTINGS, is_numbered  # isort: skip
 
 SCAN_LIMIT = 1000
 PATH_LIMIT = 20000
@@ -286,6 +286,18 @@ class Needs:
             self.name(re.sub("/s?bin$", "", os.path.dirname(path)) or "/", is_own)
             if not path.startswith("/home/"):
                 self.name(own_tree(path), is_own)
+
+    def keep_keys(self):
+        # type: () -> None
+        """Clients may log in to its accounts through the node's sshd. Users write these files, so they lead nowhere."""
+        for home in self.accounts.homes():
+            directory = os.path.normpath(home + "/.ssh")
+            if is_within(directory, self.shared + self.foreign + ["/root"]):
+                continue
+            for path in [directory + "/" + name for name in names_in(directory)]:
+                if KEYS.match(path) and os.path.realpath(path) == path and os.path.isfile(path):
+                    self.trees[path] = None
+                    self.place(directory)
 
     def observe(self, facts):
         # type: (list[str]) -> None

@@ -145,6 +145,7 @@ class Survey:
             service["process"] += [fact for fact in locales if fact not in service["process"]]
         for fact in service.get("owner", []):
             needs.accounts.add_fact(fact)
+        needs.keep_keys()
         return needs
 
     def choose(self, trees):

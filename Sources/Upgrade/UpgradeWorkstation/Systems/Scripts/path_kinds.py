@@ -55,7 +55,8 @@ DISPOSABLE = _trees("/var/(cache|log|tmp)")
 # Such a file is saved and copied like any other, but says nothing about a node's settings.
 LOGS = re.compile(r".*(/logs?|/logs?/[^/]*([._-]log|\.out)[^/]*|\.(log|out|err))$")
 INIT_FUNCTIONS = re.compile(r".*/init\.d/functions$")
-SETTINGS = re.compile(r".*(/(etc|conf|config)/|\.(conf|cnf|cf|cfg|ini|env|properties|ora|ya?ml|sh)$)")
+KEYS = re.compile(r".*/\.ssh/authorized_keys2?$")
+SETTINGS = re.compile(KEYS.pattern + r"|.*(/(etc|conf|config)/|\.(conf|cnf|cf|cfg|ini|env|properties|ora|ya?ml|sh)$)")
 # On a file system other than that of /var/lib, it has the drafts and the files that a copy has replaced.
 HOLDING = ".cluster-preparation"
 PASSWORDS = re.compile(r".*/[^/]*(passw|passdb|sasldb)[^/]*$")
@@ -100,4 +101,4 @@ def may_be_written(path, is_program):
     """Whether a service may have written the file, whatever it is called."""
     if path.startswith("/var/spool/") or PASSWORDS.match(path):
         return True
-    return not (is_program or path.startswith("/etc/") or CODE.match(path))
+    return not (is_program or path.startswith("/etc/") or CODE.match(path) or KEYS.match(path))
