@@ -13,10 +13,11 @@ import Testing
 @Suite struct PlanTextTests {
     @Test func linesAreGroupedByServiceAndWrapped() {
         var plan = UpgradePlan(id: "", method: .rolling)
-        plan.addresses = ["db", "web"].map { ServiceAddress(of: $0, address: "192.0.2.1") }
+        plan.addresses = ["db", "web", "web", "ftp"].map { ServiceAddress(of: $0, address: "192.0.2.1") }
         var details = PlanReport()
         details.outlook = [
             "db: stops.", "web: stops.", "Reboot: yes.", "db: answers on its port within ten seconds of it.",
+            "ftp: stops.",
         ]
         let report = UpgradeReport(of: [
             .fail("a hook is missing", remedy: "write it, and plan again", about: "hooks"), .ok("fine", about: "ring"),
@@ -29,7 +30,7 @@ import Testing
               - answers on its port within ten
                 seconds of it.
 
-            web
+            web and ftp
               - stops.
 
             ok    ring   fine

@@ -41,7 +41,14 @@ extension Planner.Result {
                 indent: 4
             )
         }
-        let paragraphs = services.compactMap { name in byService.removeValue(forKey: name).map { [name.visible] + $0 } }
+        var paragraphs: [[String]] = []
+        // Services with the same lines share a paragraph.
+        let sharers = Dictionary(grouping: byService.keys) { byService[$0] ?? [] }.mapValues(Set.init)
+        for name in services {
+            guard let items = byService[name], let equals = sharers[items] else { continue }
+            let names = services.filter { equals.contains($0) && byService.removeValue(forKey: $0) != nil }
+            paragraphs.append(TextWrap.lines(Phrase.list(names).visible, width: width, indent: 0) + items)
+        }
         return ([general] + paragraphs).filter { !$0.isEmpty }.flatMap { $0 + [""] }
     }
 

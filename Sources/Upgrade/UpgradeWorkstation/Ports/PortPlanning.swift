@@ -57,16 +57,17 @@ extension Planner {
         do { try plan.correct(request.ports) } catch {
             return fail(Self.subject, error.problem, remedy: error.remedy)
         }
+        // A port that does not answer gets a note of its own.
+        let silent = plan.addresses.filter { $0.node == nil && $0.ports.isEmpty }
         keepAnsweringPorts()
         plan.addresses.removeAll { $0.node != nil && $0.ports.isEmpty }
-        for address in plan.addresses where address.ports.isEmpty {
-            note(
-                Self.subject,
-                "not checked: \(address.service) has no known TCP port on \(address.address), "
-                    + "so only its monitor counts",
-                remedy: "name one with --port, or test the service in a hook serving"
-            )
-        }
+        guard !silent.isEmpty else { return }
+        note(
+            Self.subject,
+            "not checked: \(Phrase.list(silent.map { "\($0.service) on \($0.address)" })), "
+                + "where no TCP port is known, so only the monitors count",
+            remedy: "name one with --port, or test the service in a hook serving"
+        )
     }
 
     /// The ports, and how long each may take, in sentences.
