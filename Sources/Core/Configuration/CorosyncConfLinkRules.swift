@@ -106,7 +106,9 @@ extension CorosyncConfReader {
     /// Whether a host name resolves depends on the node, and is not judged.
     mutating func checkAddress(_ entry: Entry, for reach: Reach) {
         guard let family = entry.literalFamily else {
-            let isMistyped = entry.value.allSatisfy { $0.isNumber || $0 == "." }
+            // A colon is part of no name. An IPv6 address may have a zone.
+            let hasPort = entry.value.contains(":") && IPAddress(String(entry.value.prefix { $0 != "%" })) == nil
+            let isMistyped = hasPort || entry.value.allSatisfy { $0.isNumber || $0 == "." }
             if isMistyped || !entry.value.allSatisfy({ $0.isLetter || $0.isNumber || "._-:%".contains($0) }) {
                 refuse(entry.place, "\(entry.line)\(entry.hint())", "write only an address or a host name")
             }

@@ -139,6 +139,7 @@ struct GeneratedRing {
             let index = pick(Array(nodes.indices))
             let address = pick([
                 "10.7.0.\(index)", "fd07::\(index)", "10.7.\(index + 1)", "10.0.0.256", "10.0.0.1/24", "10.7.0.9 # new",
+                "10.7.0.9:5405",
             ])
             let lines = [
                 "ring\(pick(links + [0, 1, 8]))_addr: \(address)", "nodeid: \(pick(Self.numbers))",
