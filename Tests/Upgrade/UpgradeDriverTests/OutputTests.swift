@@ -27,7 +27,7 @@ import Testing
             let driver = cluster.driver(passing: false, fenced: nil, configure)
             return driver.essentials(of: driver.abridging(try driver.apply())).text
         }
-        let doubt = "Not checked: whether clients reach"
+        let doubt = try #require(cluster.driver().noteOnPorts)
         #expect(try text().contains(doubt) && !text { $0.node = "n1" }.contains(doubt))
         cluster.isValid = false
         let failure = try text()

@@ -171,6 +171,20 @@ import UpgradeDriver
         #expect(try !lacksFirewall(printing: ":INPUT ACCEPT\\n-A INPUT -j own\\n-A own -j REJECT"))
     }
 
+    @Test(arguments: [
+        ("-A INPUT -p udp --dport 69 -j DROP", true), ("-A INPUT -j own\n-A own -p tcp --dport 9 -j REJECT", true),
+        ("-A own -j REJECT\n-A FORWARD -j own", false), ("-A INPUT -j own\n-A own -j INPUT", false),
+    ])
+    func aRuleForAnUnknownPortNeedsAFirewallToo(rules: String, isNeeded: Bool) {
+        let lines = ["*filter", ":INPUT ACCEPT", ":own -"] + rules.split(separator: "\n").map(String.init)
+        let firewall = SystemSurvey.Firewall(ipv4: .init(rules: lines), ipv6: .init(rules: []), nfsPorts: [:])
+        let plan = UpgradePlan(id: "test", method: .cutover)
+        let service = RecordedService(name: "service:tftp", nodes: ["elm"])
+        #expect(
+            PortOpenings(of: "elm", in: plan, services: [service], firewall: firewall).restricted.isEmpty != isNeeded
+        )
+    }
+
     @Test func eachPortOfNFSFollowsTheRulesOfItsOldNumber() throws {
         var service = RecordedService(name: "service:files", nodes: ["elm"])
         service.servesNFS3 = true

@@ -377,10 +377,13 @@ import UpgradeDriver
         plan.nodes = [.init(name: "elm", destination: "elm")]
         var address = ServiceAddress(of: "service:files", address: "192.0.2.80")
         address.ports = measured.map { .init($0) }
+        address.ignore(11300)
         plan.addresses = [address]
         let services = document.services.map { RecordedService($0, in: plan) }
         let script = PreparationScript(for: plan.nodes[0], in: plan, services: services, records: [:])
         #expect(script.text.contains("\nnfs_port mountd port 20048/udp\n") == needsPorts)
+        // Its clients need a port even if the nodes do not probe it.
+        #expect(script.text.contains("\nopen_port 11300/tcp"))
     }
 
     @Test func nfsKeepsAPortThatTheAdministratorHasSet() throws {

@@ -106,6 +106,18 @@ public struct PacketFilter {
         return result
     }
 
+    /// Whether a rule or a policy refuses any packet for the node itself.
+    package var refusesAnything: Bool {
+        var reached = Set(Self.entries)
+        var pending = Self.entries
+        while let chain = pending.popLast() {
+            let targets = chains[chain, default: []].compactMap(\.target)
+            if dropping.contains(chain) || targets.contains("DROP") || targets.contains("REJECT") { return true }
+            pending += targets.map { Chain(table: chain.table, name: $0) }.filter { reached.insert($0).inserted }
+        }
+        return false
+    }
+
     /// The networks that certainly reach a TCP port on every address of the node.
     public func networks(reaching port: UInt16) -> [String] {
         admission(to: Target(port: port, transport: .tcp)).certain.networks

@@ -69,6 +69,9 @@ extension Driver {
         let services = Set(plan.addresses.map(\.service) + (plan.cman?.services.map(\.name) ?? []))
         let others = services.subtracting(probed).sorted()
         guard !others.isEmpty else { return nil }
-        return "Not checked: whether clients reach \(Phrase.shortList(others)), for lack of a known port."
+        guard site.hooks.contains(.serving), !options.accepted.contains(.serving) else {
+            return "Not checked: whether clients reach \(Phrase.shortList(others)), for lack of a known port."
+        }
+        return "Not checked: the ports of \(Phrase.shortList(others)), for which only the hook serving counts."
     }
 }

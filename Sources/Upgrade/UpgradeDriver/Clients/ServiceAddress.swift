@@ -102,7 +102,7 @@ package struct ServiceAddress: Codable, Sendable, Equatable {
     /// Set for the address of a node, on which its instance of the clone `service` answers.
     package var node: String?
     package var ports: [Port] = []
-    /// Those that the administrator has excused.
+    /// Those that are not probed, because the administrator has excused them or a node cannot reach them.
     package var ignoredPorts: [UInt16]?
 
     package init(of service: String, address: String) {

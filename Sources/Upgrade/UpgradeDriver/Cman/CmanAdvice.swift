@@ -40,8 +40,8 @@ extension CmanMethod: MethodAdvice {
         let findings = lacksOfUpgradedNodes()
         var advice = "Do not start a service on \(first) yourself, and do not mount its storage.\n"
         if let service = cman.services.first(where: { each in findings.contains { $0.service == each.name } }) {
-            let command = Shell.line(["ringbridge", "upgrade", "apply", "--dry-run", "--service", service.group])
-            advice += "Repair what the findings below name, and write each repair into site.sh for the other nodes. "
+            let command = Shell.line(["ringbridge", "upgrade", "apply", "--dry-run", "--service", service.name])
+            advice += "First repair what the findings below name, in site.sh, and repeat prepare.sh. "
             advice += "`\(command)` tries a repair.\n"
         }
         let tasks = cman.uncheckedTasks.map { "Not checked: \($0)." }

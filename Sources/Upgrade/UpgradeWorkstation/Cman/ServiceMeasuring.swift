@@ -99,7 +99,7 @@ extension CmanPlanner {
         planner.measurePorts(at: addresses, of: tenants)
         for service in document.services where !addresses.contains(where: { $0.service == service.name }) {
             let summary = "not checked: \(service.name) has no address, so only its monitors count"
-            planner.note("ports", summary, remedy: "test it in a hook serving")
+            planner.note("ports", summary, remedy: planner.requestToTest("it"))
         }
     }
 

@@ -66,8 +66,13 @@ extension Planner {
             Self.subject,
             "not checked: \(Phrase.list(silent.map { "\($0.service) on \($0.address)" })), "
                 + "where no TCP port is known, so only the monitors count",
-            remedy: "name one with --port, or test the service in a hook serving"
+            remedy: "name one with --port, or \(requestToTest("the service"))"
         )
+    }
+
+    func requestToTest(_ subject: String) -> String {
+        site.hooks.contains(.serving)
+            ? "make sure that your hook serving tests \(subject)" : "test \(subject) in a hook serving"
     }
 
     /// The ports, and how long each may take, in sentences.
@@ -175,7 +180,14 @@ extension Planner {
         }
         plan.addresses = plan.addresses.map { address in
             var measured = address
-            measured.ports = address.ports.compactMap { measure($0, of: address, in: rounds) }
+            measured.ports = []
+            for port in address.ports {
+                if let port = measure(port, of: address, in: rounds) {
+                    measured.ports.append(port)
+                } else {
+                    measured.ignore(port.number)
+                }
+            }
             return measured
         }
     }
@@ -197,7 +209,7 @@ extension Planner {
                 note(
                     Self.subject,
                     "not checked: \(text)",
-                    remedy: "let the nodes reach it, or test it in a hook serving"
+                    remedy: "let the nodes reach it, or \(requestToTest("it"))"
                 )
             }
             return nil
@@ -222,7 +234,7 @@ extension Planner {
                 Self.subject,
                 "not checked: \(Phrase.list(all.filter { !reached.contains($0) })) of \(address.service), "
                     + "which NFS version 3 needs, and which another node cannot reach over TCP",
-                remedy: "if clients use that version, test it in a hook serving"
+                remedy: "if clients use that version, \(requestToTest("it"))"
             )
         }
         return reached.isEmpty ? nil : reached

@@ -30,7 +30,7 @@ extension SystemRecorder {
         return findings + [.fail(summary, remedy: remedy, about: "firewall")]
     }
 
-    /// A new system needs a firewall if the old one has kept any client from the service's ports.
+    /// A new system needs a firewall if the old one has kept any client out.
     func firewallRequirement(of service: RecordedService, on node: String, _ old: SystemSurvey.Firewall?)
         -> [SystemSurvey.Requirement]
     {

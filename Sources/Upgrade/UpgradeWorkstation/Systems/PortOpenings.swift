@@ -79,7 +79,13 @@ struct PortOpenings {
 
     /// The ports whose old rules cannot be carried over in full.
     var inexact: [String] { all.filter { !$0.isExact }.map(\.name) }
-    var restricted: [String] { all.filter(\.isRestricted).map(\.name) }
+
+    /// What the old firewall has kept clients from. A service may have ports that `plan` does not know, as with UDP.
+    var restricted: [String] {
+        let known = all.filter(\.isRestricted).map(\.name)
+        let hasFirewall = filters.contains { ($0.key == .ipv4 || hasIPv6) && $0.value.refusesAnything }
+        return known.isEmpty && hasFirewall ? ["some ports"] : known
+    }
 
     private mutating func add(_ blank: Opening, formerly port: UInt16, at addresses: [IPAddress]) {
         var opening = blank

@@ -53,10 +53,13 @@ struct RecordedService: Sendable {
 
     init(_ service: LegacyService, in plan: UpgradePlan) {
         self.init(name: service.name, nodes: service.nodes)
-        ports = plan.addresses.filter { $0.service == name }.flatMap(\.ports).map(\.number)
+        let measured = plan.addresses.filter { $0.service == service.name }
+        ports = measured.flatMap(\.ports).map(\.number)
         servesNFS = service.servesNFS
         let hasServer = ports.contains(ServiceAddress.Port.nfs)
         servesNFS3 = hasServer ? ports.contains(ServiceAddress.Port.rpcbind) : service.servesNFS
+        // Clients may reach a port that the nodes do not probe.
+        ports += measured.flatMap { $0.ignoredPorts ?? [] }
         addresses = service.resources.compactMap(\.address)
         mounts = service.resources.compactMap { $0["mountpoint"] }.map(ServiceFacts.normal)
         variables = ["OCF_RESKEY_service_name=\(service.resources.first?.name ?? "")"]
