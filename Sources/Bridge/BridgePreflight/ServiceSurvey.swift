@@ -25,9 +25,22 @@ extension StatusDocument {
             check(try given ?? Self.liveCIB(), against: configured)
         } catch let error as ClusterTool.Failure {
             services = .notChecked("no Pacemaker answers on this host (\(error)); pass its CIB with --cib")
+            insistOnCheck()
         } catch {
             services = .notChecked("\(error)")
+            insistOnCheck()
         }
+    }
+
+    /// A Pacemaker whose CIB is unknown may run a service that rgmanager has too.
+    private mutating func insistOnCheck() {
+        guard let reason = services?.reason, !HostProcesses.named(["pacemakerd"]).isEmpty else { return }
+        let problem = "Pacemaker runs, but its services are not checked: \(reason)"
+        if problems.isEmpty, isDriven != true {
+            nextStep = "fix this first: \(problem)"
+            pacemakerStep = nil
+        }
+        problems.append(problem)
     }
 
     private static func liveCIB() throws -> BridgedCIB {

@@ -16,7 +16,7 @@ struct BridgeCommand: ParsableCommand {
             member left. Logs to standard error. SIGTERM hands over to a standby that is ready, or else \
             withdraws all proxies cleanly and \
             releases their addresses; SIGHUP reloads the configuration. Exit status: 0 it was stopped, 1 it exited \
-            before all proxies were withdrawn, 2 a file or an address cannot be used. See \
+            before all proxies were withdrawn, or its disk is full or faulty, 2 a file or an address cannot be used. See \
             \(Documentation.path("docs/upgrade/bridge.md")).
 
             Files:

@@ -5,6 +5,7 @@ import Bridging
 import ClusterTransport
 import EngineKit
 import Foundation
+import LinuxRuntime
 import Logging
 import TestSupport
 import Testing
@@ -64,6 +65,18 @@ import Testing
         file.save(records)
         file.flush()
         #expect(file.read() == records)
+    }
+
+    @Test func aFailedWriteIsKnownUntilOneSucceeds() throws {
+        let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        let file = FencingFile(besideState: "\(folder.path)/later/state", logger: logger)
+        file.save([:])
+        file.flush()
+        #expect(file.failure?.contains("must be fenced") == true)
+        try RuntimeDirectory.make(containing: "\(folder.path)/later/state")
+        file.save([:])
+        file.flush()
+        #expect(file.failure == nil)
     }
 
     /// With a one-way cut, the bridge hears the HELLOs of a majority that does not hear the bridge.

@@ -8,6 +8,15 @@ import Testing
 @testable import BridgeProgram
 
 @Suite struct RestartTests {
+    @Test func eachCaptureWithPacketsIsKept() throws {
+        let folder = try TemporaryFolder()
+        for size in [30, 24, 40] {
+            try FormerCapture.setAside(try folder.write("all.pcap", String(repeating: "x", count: size)))
+        }
+        let sizes = ["", ".1", ".2", ".3"].map { try? SmallFile.read("\(folder.path)/all.pcap\($0)").count }
+        #expect(sizes == [nil, 30, 40, nil])
+    }
+
     private func state(of cluster: String) -> ResumeState {
         BridgeEngine(configuration: BridgeEngineConfiguration(clusterName: cluster, nodes: []), seed: 1).resumeState
     }

@@ -76,6 +76,8 @@ public struct BridgeProcess: LoopParticipant {
     private var isInterrupted = false
     private var input = LineInput()
 
+    /// In seconds.
+    private static let pauseForDisk: UInt32 = 2
     private static let inputToken = BridgeToken.input.token
     /// The timeout for a clean stop, including the draining of queues. A ring with cman may have to lose its token
     /// first.
@@ -96,7 +98,15 @@ public struct BridgeProcess: LoopParticipant {
         if let caution = settings.lowQuorum { logger.warning("\(UpgradeCautions.warning(caution))") }
         for finding in HostChecks(settings).transport { logger.warning("\(finding.sentence)") }
         let loop = try EventLoop(handlingSignals: true)
-        var process = try BridgeProcess(settings, registry: loop.registry, logger: logger)
+        var process: BridgeProcess
+        do {
+            process = try BridgeProcess(settings, registry: loop.registry, logger: logger)
+        } catch let error as SystemCallError where error.isOfDisk {
+            // systemd restarts the bridge after the status 1, but at once, which would fill the journal.
+            logger.error("\(error); free some space, or repair that file system")
+            sleep(Self.pauseForDisk)
+            return 1
+        }
         // `upgrade plan` has checked that. To refuse a bridge that is restarting would itself cause the split brain.
         if !options.isDriven, !process.machine.engine.isResuming {
             try settings.refuseSplitBrain()
@@ -130,6 +140,7 @@ public struct BridgeProcess: LoopParticipant {
         try RuntimeDirectory.make(containing: settings.adminSocket)
         state = try StateFile(path: settings.stateFile)
         flight = settings.recordings.map { FlightRecorder(directory: $0, name: settings.cluster, logger: logger) }
+        if let path = settings.capture { try FormerCapture.setAside(path) }
         let recorder =
             settings.capture == nil && flight == nil
             ? nil
@@ -171,7 +182,7 @@ public struct BridgeProcess: LoopParticipant {
         members = BridgedView(of: settings.nodes)
         sightings = Sightings(settings)
         snapshots = SnapshotSchedule()
-        fencer = try Fencer(settings, logger: logger)
+        fencer = try Fencer(settings, trustsRecords: state.writeFailure == nil, logger: logger)
         machine = BridgeMachine(
             engine: BridgeEngine(configuration: configuration, seed: UInt64.random(in: 0 ... .max)),
             fencing: fencer.restoredMachine(settings),

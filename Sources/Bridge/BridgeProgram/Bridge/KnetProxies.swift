@@ -138,6 +138,8 @@ final class KnetProxies {
         case .packetSize(let size, let peer, _):
             logger.debug("knet: packets from the proxy of node \(node) to node \(peer) carry \(size) bytes")
         case .compressed: break
+        // The packet of another proxy may have been under way when that was removed from the peers.
+        case .refused(.unknownHost(let sender), _) where hosts[UInt32(sender)] != nil: break
         case .refused(let refusal, let source):
             guard let others = refusals.admit(at: now) else { return }
             logger.warning(

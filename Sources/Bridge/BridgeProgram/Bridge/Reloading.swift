@@ -50,7 +50,13 @@ extension BridgeProcess {
             let hasOtherLinks = settings.nodes.contains {
                 new.secondAddresses[$0.id] != settings.secondAddresses[$0.id]
             }
-            if new.nodes != settings.nodes || hasOtherLinks {
+            // A change of votes reaches the bridge through the members.
+            let hasSameNodes = new.nodes.elementsEqual(settings.nodes) {
+                ($0.id, $0.name, $0.legacyAddress, $0.totemAddress) == (
+                    $1.id, $1.name, $1.legacyAddress, $1.totemAddress
+                )
+            }
+            if !hasSameNodes || hasOtherLinks {
                 logger.error(
                     "\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change"
                 )

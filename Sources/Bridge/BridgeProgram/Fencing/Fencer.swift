@@ -21,13 +21,17 @@ struct Fencer {
     private var saved: FencingFile.Records
     private var run: FenceRun?
 
-    init(_ settings: BridgeSettings, logger: Logger) throws(ConfigurationError) {
+    /// On a read-only disk, the records may be those of a node that has since returned and left cleanly.
+    init(_ settings: BridgeSettings, trustsRecords: Bool, logger: Logger) throws(ConfigurationError) {
         plan = try Self.plan(settings, logger)
         self.logger = logger
         self.settings = settings.fencing
         names = Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, $0.name) })
         file = FencingFile(besideState: settings.stateFile, logger: logger)
-        saved = file.read()
+        saved = trustsRecords ? file.read() : [:]
+        guard !trustsRecords else { return }
+        logger.error("the state's disk cannot be written: fence by hand any node that is down now")
+        file.save(saved)
     }
 
     /// A machine with the records of the previous process.
@@ -53,6 +57,8 @@ struct Fencer {
         case .hook: FencingStatus(method: .hook, nodes: reported)
         }
     }
+
+    var writeFailure: String? { file.failure }
 
     func shutDown() { file.flush() }
 
@@ -96,7 +102,7 @@ struct Fencer {
     }
 
     mutating func save(_ records: FencingFile.Records) {
-        guard records != saved else { return }
+        guard records != saved || file.failure != nil else { return }
         saved = records
         file.save(saved)
     }

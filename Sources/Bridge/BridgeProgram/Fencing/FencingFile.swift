@@ -25,6 +25,10 @@ final class FencingFile: Sendable {
     private let logger: Logger
     private let unwritten = Mutex<Records?>(nil)
     private let writing = Mutex(())
+    private let latestFailure = Mutex<String?>(nil)
+
+    /// Why the file lacks the latest records.
+    var failure: String? { latestFailure.withLock { $0 } }
 
     init(besideState state: String, logger: Logger) {
         path = "\(state).fencing"
@@ -65,10 +69,13 @@ final class FencingFile: Sendable {
             do {
                 let text = try JSON.line(Content(legacy: entries(.legacy), totem: entries(.totem)))
                 try SmallFile.replace(path, with: Array(text.utf8), isDurable: true)
+                latestFailure.withLock { $0 = nil }
             } catch {
                 // Outdated records could get a node fenced that has since returned and left cleanly.
                 unlink(path)
-                logger.error("\(error); a restarted bridge will not know which nodes must be fenced")
+                let text = "\(error); a restarted bridge will not know which nodes must be fenced"
+                if failure == nil { logger.error("\(text)") }
+                latestFailure.withLock { $0 = text }
             }
         }
     }

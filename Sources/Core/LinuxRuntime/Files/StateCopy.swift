@@ -19,6 +19,10 @@ final class StateCopy: Sendable {
     /// Slots that are in use.
     let used = Atomic<Int>(0)
 
+    /// The errno of the latest write, or 0.
+    let failure = Atomic<Int32>(0)
+
+    private let path: String
     private let file: FileDescriptor
     /// The path of the shared memory; nil if the memory is private to the process.
     private let name: String?
@@ -33,8 +37,14 @@ final class StateCopy: Sendable {
     private static let shutdownTimeout = Interval.seconds(1)
 
     init(path: String) throws(SystemCallError) {
-        let number = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard number >= 0 else { throw SystemCallError("open state file \(path)", code: errno) }
+        self.path = path
+        var number = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        let refusal = SystemCallError("open state file \(path)", code: errno)
+        // The values are in memory, so a file system that has become read-only need not keep the process down.
+        let isReadOnly = number < 0 && refusal.code == EROFS
+        if isReadOnly { number = open(path, O_RDONLY | O_CLOEXEC) }
+        guard number >= 0 else { throw refusal }
+        if isReadOnly { failure.store(EROFS, ordering: .relaxed) }
         file = FileDescriptor(owning: number)
         guard flock(number, LOCK_EX | LOCK_NB) == 0 else {
             throw SystemCallError("lock state file \(path): another process is using it", code: errno)
@@ -49,7 +59,9 @@ final class StateCopy: Sendable {
             )
         }
         // Reserve disk space for the whole file.
-        let result = posix_fallocate(number, 0, off_t(StateFile.size + MemoryLayout<UInt64>.size))
+        let length = off_t(StateFile.size + MemoryLayout<UInt64>.size)
+        let isWhole = lseek(number, 0, SEEK_END) >= length
+        let result = isReadOnly ? (isWhole ? 0 : EROFS) : posix_fallocate(number, 0, length)
         guard result == 0 else { throw SystemCallError("resize state file \(path)", code: result) }
         work = try WakeUp()
         done = try WakeUp()
@@ -130,8 +142,11 @@ final class StateCopy: Sendable {
             let isLast = isClosing.load(ordering: .acquiring)
             let present = changes.load(ordering: .acquiring)
             // A failed write is retried: the disk may be full or temporarily unavailable.
-            let size = MemoryLayout<StateFile.Slot>.stride * (used.load(ordering: .acquiring) + 1)
-            if copied != present, pwrite(file.number, memory.start, size, 0) == size { copied = present }
+            if copied != present {
+                let code = write(MemoryLayout<StateFile.Slot>.stride * (used.load(ordering: .acquiring) + 1))
+                failure.store(code, ordering: .relaxed)
+                copied = code == 0 ? present : nil
+            }
             guard !isLast else { break }
             work.wait(atMost: Self.period)
         }
@@ -139,6 +154,17 @@ final class StateCopy: Sendable {
         if copied != nil, let name { unlink(name) }
         flock(file.number, LOCK_UN)
         done.raise()
+    }
+
+    /// Returns the errno, or 0.
+    private func write(_ size: Int) -> Int32 {
+        // A file that was opened read-only is opened again, in case its file system has been repaired.
+        let isReadOnly = fcntl(file.number, F_GETFL) & O_ACCMODE == O_RDONLY
+        let number = isReadOnly ? open(path, O_WRONLY | O_CLOEXEC) : file.number
+        guard number >= 0 else { return errno }
+        defer { if isReadOnly { close(number) } }
+        let count = pwrite(number, memory.start, size, 0)
+        return count == size ? 0 : count < 0 ? errno : ENOSPC
     }
 
     /// Writes the final copy. If the file system has stalled, the next process finds the values in shared memory.

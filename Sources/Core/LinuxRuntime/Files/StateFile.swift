@@ -90,6 +90,12 @@ public final class StateFile {
     /// is zero.
     package var annex: UnsafeMutableRawPointer { copy.memory.start + Self.size }
 
+    /// Why the file lacks the latest numbers, which a crash of the host would then lose.
+    package var writeFailure: SystemCallError? {
+        let code = copy.failure.load(ordering: .relaxed)
+        return code == 0 ? nil : SystemCallError("write the state file", code: code)
+    }
+
     /// Every number of `kind`, by node.
     public func all(_ kind: Kind) -> [UInt32: UInt64] {
         var result: [UInt32: UInt64] = [:]

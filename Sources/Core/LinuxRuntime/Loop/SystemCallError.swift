@@ -14,6 +14,9 @@ public struct SystemCallError: Error, Sendable, Hashable, CustomStringConvertibl
 
     public var description: String { "cannot \(operation): \(reason)" }
 
+    /// Whether the disk is at fault, so that the same call can succeed after its repair.
+    package var isOfDisk: Bool { [ENOSPC, EDQUOT, EROFS, EIO].contains(code) }
+
     /// The `strerror` text.
     public var reason: String {
         guard let text = strerror(code) else { return "error \(code)" }
