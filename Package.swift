@@ -549,8 +549,8 @@ Part.upgrade.module(
     [
         "Applications", "BridgeConfiguration", "BridgePreflight", "CLinuxNet", "ClusterServices", "CmanConversion",
         "CmanTools", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime", "Masking", "PacemakerPreflight",
-        "Preflight", "PreflightKit", "Rehearsal", "RelayConfiguration", "Reporting", "TotemWire", "UpgradeAgent",
-        "UpgradeDriver", "UpgradeModel", "WireFormat", "YAMLReading",
+        "Preflight", "PreflightKit", "Rehearsal", "RelayConfiguration", "Reporting", "TotemNode", "TotemWire",
+        "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat", "YAMLReading",
     ],
     heat: .cold,
     embedsFiles: true

@@ -45,6 +45,15 @@ def gfs2_node(configured: str, mounted: str | None, protocol: str | None = "lock
     return files
 
 
+class TimerTests(unittest.TestCase):
+    def test_the_timers_of_kernel_cman_have_no_effect_on_totem(self) -> None:
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        path = work / "cluster.conf"
+        path.write_text(CLUSTER_CONF.replace("<cman ", '<cman deadnode_timeout="100" '))
+        self.assertEqual(plan(Cluster(path), path, work / "nodes").returncode, 0)
+        self.assertIn(" token: 10000\n", (work / "nodes/plan/corosync-2.conf").read_text())
+
+
 class StorageTests(unittest.TestCase):
     def plan(self, *nodes: dict[str, str], options: Sequence[str] = ()) -> tuple[int, str]:
         work = Path(self.enterContext(tempfile.TemporaryDirectory()))

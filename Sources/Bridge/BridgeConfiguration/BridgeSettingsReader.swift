@@ -81,6 +81,7 @@ struct BridgeSettingsReader {
             place: corosyncConf.place,
             warnings: &warnings
         )
+        result.legacyTimers = clusterConf.timers.timers
         try TimerOverrides.apply(try legacy.section("timers"), to: &result.legacyTimers)
         result.legacyObeysStrangers = try legacy.flag("obeyStrangers") ?? false
         result.legacyAllowsUnsafeSizes = try legacy.flag("allowUnsafeSizes") ?? false

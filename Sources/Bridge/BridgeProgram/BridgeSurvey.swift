@@ -64,7 +64,8 @@ public struct BridgeSurvey {
             return .fail(
                 "no legacy cman traffic from \(node.name) (\(node.legacyAddress))",
                 remedy: "start cman on that node, or open UDP port \(settings.clusterConf.port) on this host, "
-                    + "which needs an address in that subnet",
+                    + "which needs an address in that subnet; if the node's hello_timer is longer than "
+                    + "\(settings.legacyTimers.hello), set legacy.timers",
                 about: subject
             )
         }

@@ -21,8 +21,6 @@ public struct StandbyMachine {
     package static let period = Interval.milliseconds(250)
     /// For how long a heartbeat counts. A longer gap between two calls means that this process was paused.
     package static let lifetime = Interval.seconds(2)
-    /// A kernel retransmits for 4 s, and a bridge without the other's state would carry such a message again.
-    private static let retransmissions = Interval.seconds(5)
     /// How long a fenced host must stay silent, in case its device reports success without cutting the power.
     private static let verification = Interval.seconds(1)
     private static let firstRetry = Interval.seconds(10)
@@ -86,7 +84,7 @@ public struct StandbyMachine {
         lastAdvance = now
         reachTest = ReachTest(at: now)
         // A first host that has lost its disk must hear of later terms before it starts.
-        earliestStart = now + (stored.isPaired ? Self.retransmissions : Self.lifetime)
+        earliestStart = now + (stored.isPaired ? rules.retransmissions : Self.lifetime)
         state = stored.holder != rules.seat ? .noContact : stored.hasStarted ? .active : .starting
         // The reboot may have been a fence, after which the other host began the next term.
         if holdsTerm, hasRebooted, tenure.isPaired { begin(tenure.term + 1, at: now) }
@@ -321,7 +319,7 @@ public struct StandbyMachine {
         tenure.hasStarted = holdsTerm && isActive
         if !tenure.hasStarted, state != .stopped { state = holdsTerm ? .starting : .noContact }
         termBegan = now
-        earliestStart = now + Self.retransmissions
+        earliestStart = now + rules.retransmissions
         parcel = nil
         majoritySince = nil
         peerCutOffSince = nil
@@ -336,7 +334,7 @@ public struct StandbyMachine {
         // A bridge that is cut off carries no messages.
         let silentSince = min(lastSignOfLife, peerCutOffSince ?? now)
         begin(tenure.term + 1, at: now)
-        earliestStart = silentSince + Self.retransmissions
+        earliestStart = silentSince + rules.retransmissions
         if let node = rules.peerNode { briefing?.nodes[node]?.standing = standing }
     }
 

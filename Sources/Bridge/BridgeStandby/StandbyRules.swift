@@ -11,6 +11,8 @@ public struct StandbyRules: Sendable {
     /// The same, once the corosync of this host has a ring without that host.
     package var delayAfterRing: Interval
     var helloPeriod: Interval
+    /// Longer than a kernel retransmits, because a bridge without the other's state would carry such a message again.
+    package var retransmissions = Interval.seconds(5)
     /// The node on which the other bridge runs; nil for a separate host.
     package var peerNode: UInt32?
     /// The number of methods that cut the power of the other host.

@@ -31,6 +31,8 @@ public struct ClusterConf: Sendable, Hashable {
     public var configuredPort: UInt16?
     /// The multicast address; nil if the subnet's broadcast address is used.
     public var multicast: String?
+    /// They have no effect under cman on Totem.
+    package var timers = CmanTimerSettings()
     /// Whether there is a quorum disk (`<quorumd>`), whose votes are separate from those of the nodes.
     package var hasQuorumDisk = false
     /// The votes of the quorum disk, if the file gives them.

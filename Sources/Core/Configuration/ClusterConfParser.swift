@@ -93,6 +93,9 @@ final class ClusterConfParser {
 
     /// The attributes that are read from the element at `name`; nil if the element is ignored.
     private func knownAttributes(of name: String) -> Set<String>? {
+        if !isOnTotem, name == "cluster/cman" {
+            return Self.known[name]?.union(CmanTimerSettings.Name.allCases.map(\.rawValue))
+        }
         guard isOnTotem, let more = Self.knownOnTotem[name] else { return Self.known[name] }
         return more.union(Self.known[name] ?? [])
     }
@@ -204,6 +207,7 @@ final class ClusterConfParser {
             result?.configuredExpectedVotes = votes
         }
         if isOnTotem { readRing(attributes) }
+        readTimers(attributes)
         if let text = attributes["two_node"] {
             guard let flag = number(text, 0...1) else {
                 return fail("two_node=\"\(text)\" is neither 0 nor 1", remedy: "write 0 or 1")
@@ -216,6 +220,25 @@ final class ClusterConfParser {
             }
             result?.configuredPort = UInt16(port)
         }
+    }
+
+    /// A mistake is only a warning, because it must not keep a bridge from restarting.
+    private func readTimers(_ attributes: [String: String]) {
+        var timers = CmanTimerSettings()
+        var faults: [String] = []
+        for name in CmanTimerSettings.Name.allCases {
+            guard let text = attributes[name.rawValue], !timers.set(name, to: text) else { continue }
+            faults.append("\(name.rawValue)=\"\(text)\" of <cman> is not within 1 to \(name.range.upperBound)")
+        }
+        if timers.isSelfDefeating {
+            faults.append("deadnode_timeout of <cman> is no longer than hello_timer")
+            timers.values[.hello] = nil
+            timers.values[.deadNode] = nil
+        }
+        result?.timers = timers
+        guard !isOnTotem else { return }
+        let place = here
+        result?.warnings += faults.map { ConfigurationWarning(place, "\($0), so the default is used") }
     }
 
     private func readRing(_ attributes: [String: String]) {

@@ -219,7 +219,7 @@ public struct NodeConfiguration: Sendable {
         }
         var result = NodeConfiguration(
             side: .legacy(
-                Legacy(group: group, configVersion: conf.version, twoNode: conf.twoNode, timers: CmanTimers())
+                Legacy(group: group, configVersion: conf.version, twoNode: conf.twoNode, timers: conf.timers.timers)
             ),
             cluster: conf.name,
             name: name,

@@ -48,7 +48,14 @@ package struct ClusterConversion: Sendable {
         bridge.check(against: conf, log: log)
         request.check(against: conf, log: log)
         let disk = QuorumDisk(in: root, log: log)
-        let ring = RingTranslation(conf: conf, root: root, disk: disk, device: request.quorumDevice, log: log)
+        let ring = RingTranslation(
+            conf: conf,
+            root: root,
+            disk: disk,
+            device: request.quorumDevice,
+            runningTimers: request.timers,
+            log: log
+        )
         var cib = PacemakerConfiguration(nodes: ring.nodes(bridge: bridge))
         if conf.isFencedByPacemaker, conf.services.all.isEmpty {
             files = [.corosyncConf: try PacemakerOnCman.corosyncConf(from: ring, nodes: cib.nodes, request: request)]

@@ -15,6 +15,8 @@ package struct ConversionRequest: Sendable, Equatable {
     package var target = ConversionTarget()
     /// By the name of a `<mysql>`, the parameters of the native agent that its running server has shown.
     package var mysqlServers: [String: [String: String]] = [:]
+    /// Those with which the cluster runs; nil if only cluster.conf is known.
+    package var timers: CmanTimerSettings?
     /// Whether `ringbridge upgrade` puts the result to use, so that the report omits the steps for a move by hand.
     package var isDriven = false
 

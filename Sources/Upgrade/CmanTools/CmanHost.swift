@@ -1,3 +1,5 @@
+import Configuration
+
 /// What `plan` must know about an old node, besides its report.
 package struct CmanHost {
     /// `init` takes their answers.
@@ -17,6 +19,23 @@ package struct CmanHost {
         risk: "\(InitScript.cman.path) ignores FENCE_JOIN=no, so a restored node could fence the others",
         remedy: "update the package cman, or let the script skip `fence_tool join` if FENCE_JOIN is no"
     )
+
+    /// Only kernel cman has it.
+    package static let timerDirectory = "/proc/cluster/config/cman"
+    package static let timerQuery = ShellCommand(
+        .inventory,
+        ["list_settings", timerDirectory],
+        text: "read \(timerDirectory)"
+    )
+
+    /// Takes the answer to `timerQuery`, and returns the settings that no timer can have.
+    package static func read(timers listing: String, into timers: inout CmanTimerSettings) -> [String] {
+        CmanOutput.rows(listing).compactMap { words in
+            guard let name = words.first.flatMap(CmanTimerSettings.Name.init) else { return nil }
+            let text = words.dropFirst().joined(separator: " ")
+            return timers.set(name, to: text) ? nil : "the \(name.rawValue) \"\(text)\""
+        }
+    }
 
     package var report = CmanReport()
     package var status: CmanStatus

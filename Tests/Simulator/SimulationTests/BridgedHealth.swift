@@ -43,7 +43,9 @@ extension BridgedScenario {
             circumstances.ring = seen.ring
             for member in document.legacy.natives {
                 guard let (hello, age) = seen.hellos[member.id] else { continue }
-                if age <= Sightings.memory { circumstances.legacyViews[member.id] = Sightings.View(hello) }
+                if age <= Sightings.memory(under: CmanTimers()) {
+                    circumstances.legacyViews[member.id] = Sightings.View(hello)
+                }
                 circumstances.noteSilence(age, of: member.id, helloPeriod: CmanTimers().hello)
             }
             return UpgradeAdvice(document, circumstances).problems.isEmpty

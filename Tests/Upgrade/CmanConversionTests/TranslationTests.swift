@@ -1,4 +1,5 @@
 import CmanConversion
+import Configuration
 import Testing
 import WireFormat
 
@@ -21,6 +22,24 @@ import WireFormat
         #expect(cib.values(of: "datadir") == ["/f/my"])
         #expect(cib.values(of: "additional_parameters") == ["--bind-address=192.0.2.1 --datadir=/f/my"])
         #expect(cib.values(of: "configfile") == ["/f/www/conf/httpd.conf"])
+    }
+
+    @Test(
+        arguments: [
+            ("<cman deadnode_timeout='100'/>", nil, 100_000), ("<cman deadnode_timeout='21'/>", nil, 10_000),
+            ("<cman deadnode_timeout='4' hello_timer='1'/>", nil, 10_000), ("", 60, 60_000),
+            ("<cman deadnode_timeout='100'/>", 21, 10_000),
+            ("<cman deadnode_timeout='100' transport='udpu'/>", nil, 10_000),
+            ("<cman deadnode_timeout='100'/><totem token='30000'/>", nil, 30_000),
+        ] as [(String, Int?, Int)]
+    )
+    func theTokenKeepsALongToleranceOfKernelCman(settings: String, running: Int?, token: Int) throws {
+        var sample = Sample(settings: settings)
+        if let running {
+            sample.request.timers = CmanTimerSettings()
+            sample.request.timers?.values[.deadNode] = running
+        }
+        #expect(try sample.converted().files[.corosyncConf]?.contains(" token: \(token)\n") == true)
     }
 
     /// The wrapper's start waits for the daemon, and so does that of a native agent.

@@ -51,8 +51,11 @@ extension BridgeProcess {
         if let standby, let pair = machine.standby {
             circumstances.standby = standby.status(of: pair, at: now)
             if pair.peer(at: now)?.state == .active { circumstances.briefing = pair.briefing }
-            circumstances.hasJustTakenOver = hasTakenOver && circumstances.age <= UpgradeAdvice.hearingSeconds
+            circumstances.hasJustTakenOver = hasTakenOver && circumstances.age <= circumstances.hearingSeconds
             circumstances.hostProblems += standby.problems(of: pair, at: now)
+        }
+        if let failure = fencer.writeFailure ?? state.writeFailure?.description {
+            circumstances.hostProblems.append("\(failure): free some space, or repair that file system")
         }
         if machine.isYielding { circumstances.hostProblems.append(BridgeLogText.yielding) }
         if let own = corosync?.answer(at: now) {

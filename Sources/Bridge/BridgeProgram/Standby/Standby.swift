@@ -207,6 +207,7 @@ extension StandbyRules {
             helloPeriod: settings.legacyTimers.hello
         )
         delayAfterRing = settings.fencingDelayAfterRing
+        retransmissions = max(retransmissions, settings.legacyTimers.acknowledgementTimeout + .seconds(1))
         peerNode = settings.standby?[seat.other].node
         let nodes = settings.nodes.map {
             "\($0.id) \($0.name) \($0.legacyAddress) \($0.totemAddress) \($0.legacyVotes)"

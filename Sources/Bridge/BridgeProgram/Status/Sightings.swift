@@ -1,9 +1,11 @@
 import BridgeConfiguration
 import Bridging
+import CmanNode
 import CmanWire
 import Configuration
 import EngineKit
 import Sides
+import TotemNode
 import TotemSecurity
 import TotemWire
 import WireFormat
@@ -39,8 +41,8 @@ struct Sightings {
         var last: Instant
 
         /// Records a sighting at `now`. One after a long pause starts a new period.
-        mutating func note(_ now: Instant) {
-            if now - last > Sightings.memory { first = now }
+        mutating func note(_ now: Instant, memory: Interval) {
+            if now - last > memory { first = now }
             last = now
         }
     }
@@ -63,10 +65,15 @@ struct Sightings {
     /// When any node was last heard on the legacy side.
     private var lastOnLegacy: Instant?
 
-    /// Members send a HELLO every 5 s, and declare a node dead if it is silent for longer than this.
-    static let memory = Interval.seconds(26)
-    /// A node is admitted within a token timeout plus a consensus timeout of its first JOIN.
-    private static let joinTimeout = Interval.seconds(12)
+    /// Members declare a node dead if it is silent for longer than this.
+    private let memory: Interval
+    /// A node that the ring can hear is admitted within this time of its first JOIN.
+    private let joinTimeout: Interval
+
+    /// A ring that re-forms has long pauses, even beside a cman with short timers.
+    static func memory(under timers: CmanTimers) -> Interval {
+        max(timers.deadNode + timers.hello, CmanTimers().deadNode + CmanTimers().hello)
+    }
 
     init(_ settings: BridgeSettings) {
         var places: [IPAddress: Place] = [:]
@@ -75,6 +82,8 @@ struct Sightings {
             places[node.totemAddress] = Place(node: node.id, side: .totem)
         }
         self.places = places
+        memory = Self.memory(under: settings.legacyTimers)
+        joinTimeout = max(.seconds(10), settings.corosyncConf.timers.token) + .seconds(2)
         ids = PerSide(
             legacy: Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, $0.legacyAddress) }),
             totem: Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, $0.totemAddress) })
@@ -157,9 +166,9 @@ struct Sightings {
         // In 2005 a JOIN had no id.
         guard id == place.node || generation == .totem2005 else { return note(.id(id), of: place, at: now) }
         var seen = joins[place] ?? Seen(first: now, last: now)
-        seen.note(now)
+        seen.note(now, memory: memory)
         joins[place] = seen
-        faults[place] = seen.last - seen.first > Self.joinTimeout ? (.unanswering, Seen(first: now, last: now)) : nil
+        faults[place] = seen.last - seen.first > joinTimeout ? (.unanswering, Seen(first: now, last: now)) : nil
         hear(place, at: now)
     }
 
@@ -181,12 +190,12 @@ struct Sightings {
     }
 
     private mutating func hear(_ place: Place, at now: Instant) {
-        heard[place, default: Seen(first: now, last: now)].note(now)
+        heard[place, default: Seen(first: now, last: now)].note(now, memory: memory)
     }
 
     private mutating func note(_ fault: Fault, of place: Place, at now: Instant) {
         var seen = faults[place].flatMap { $0.fault == fault ? $0.seen : nil } ?? Seen(first: now, last: now)
-        seen.note(now)
+        seen.note(now, memory: memory)
         faults[place] = (fault, seen)
     }
 
@@ -194,7 +203,7 @@ struct Sightings {
 
     /// The recently observed fault of `node` on `side`, if any.
     func fault(of node: UInt32, on side: SideID, at now: Instant) -> Fault? {
-        guard let found = faults[Place(node: node, side: side)], now - found.seen.last <= Self.memory else {
+        guard let found = faults[Place(node: node, side: side)], now - found.seen.last <= memory else {
             return nil
         }
         return found.fault
@@ -213,7 +222,7 @@ struct Sightings {
 
     /// The latest view of each recently heard legacy member, by id.
     func views(at now: Instant) -> [UInt32: View] {
-        views.filter { now - $0.value.at <= Self.memory }.mapValues(\.view)
+        views.filter { now - $0.value.at <= memory }.mapValues(\.view)
     }
 
     /// The time since the last datagram from any legacy node; nil before the first.

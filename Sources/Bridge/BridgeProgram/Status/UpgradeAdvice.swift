@@ -22,8 +22,6 @@ struct UpgradeAdvice {
     private let status: StatusDocument
     private let circumstances: UpgradeCircumstances
 
-    /// A new bridge hears every member within this time, even if one HELLO is lost.
-    static let hearingSeconds = 12
     /// A message that has waited longer is overdue. A normal transition of kernel cman takes about a second.
     private static let backlogLimit = Interval.seconds(3)
     /// How long a refusal is reported as a problem.
@@ -262,7 +260,7 @@ struct UpgradeAdvice {
         }
         if !circumstances.faults.isEmpty { return [] }
         let age = circumstances.age
-        guard age > Self.hearingSeconds else {
+        guard age > circumstances.hearingSeconds else {
             return [
                 Absence(
                     problem: "no node has been heard yet: the bridge started \(age) s ago",

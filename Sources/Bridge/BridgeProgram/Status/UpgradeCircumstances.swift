@@ -57,6 +57,8 @@ struct UpgradeCircumstances: Sendable {
     var departures: [UInt32: MembershipHistory.LastDeparture] = [:]
     /// How long the bridge has run, in whole seconds.
     var age = 0
+    /// A new bridge hears every member within this time, even if one HELLO is lost.
+    var hearingSeconds = 12
     /// Whether a member may not have been heard yet, because this bridge was the standby until a moment ago.
     var hasJustTakenOver = false
     /// The ports of both sides, for advice about firewalls.
@@ -86,6 +88,7 @@ extension UpgradeCircumstances {
     /// Fills in the values from the configuration.
     init(_ settings: BridgeSettings, age: Interval) {
         self.age = Int(age.milliseconds / 1000)
+        hearingSeconds = max(hearingSeconds, Int(settings.legacyTimers.hello.milliseconds / 500) + 2)
         legacyExpectedVotes = settings.clusterConf.expectedVotes
         isLegacyTwoNode = settings.clusterConf.twoNode
         isTotemTwoNode = settings.corosyncConf.quorumOptions.twoNode

@@ -25,6 +25,8 @@ struct RingTranslation {
     let disk: QuorumDisk?
     /// The host of a corosync-qnetd.
     let device: String?
+    /// See `ConversionRequest.timers`.
+    let runningTimers: CmanTimerSettings?
     let log: ConversionLog
 
     /// Whether the disk decided which of two nodes survives, and nothing takes its place.
@@ -144,7 +146,7 @@ struct RingTranslation {
     }
 
     private func timers() -> [String: UInt32] {
-        var timers = ["token": Self.defaultToken]
+        var timers = ["token": kernelsToken() ?? Self.defaultToken]
         for totem in root.elements("totem") {
             for key in Self.keptSettings {
                 guard let text = totem.take(key) else { continue }
@@ -163,6 +165,21 @@ struct RingTranslation {
             }
         }
         return timers
+    }
+
+    /// A site that has given its nodes more time keeps that. Short timers never shorten the token.
+    private func kernelsToken() -> UInt32? {
+        let isOnTotem = !root.elements("totem").isEmpty || !conf.signsOfTotem.isEmpty
+        guard let seconds = (runningTimers ?? (isOnTotem ? nil : conf.timers))?.longTolerance else { return nil }
+        let elements = root.elements("cman")
+        for cman in elements { cman.accept(CmanTimerSettings.Name.deadNode.rawValue) }
+        log.note(
+            .behaviour,
+            elements.first?.line,
+            "the token timeout is \(seconds) s, like kernel cman's deadnode_timeout, so each failover waits that long, "
+                + "even where a busy kernel has dropped a dead node sooner"
+        )
+        return UInt32(seconds * 1000)
     }
 
     private func quorum() -> [String] {

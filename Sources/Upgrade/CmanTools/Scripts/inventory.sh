@@ -48,6 +48,18 @@ is_reloadable() {
     answer no
 }
 
+# Usage: list_settings DIRECTORY. Prints the name and the value of each file. A shell's `read` may ask for one byte at a
+# time, which a file in /proc need not support.
+list_settings() {
+    local setting
+    [ -d "$1" ] || answer no
+    for setting in "$1"/*; do
+        capture_value cat "$setting"
+        printf '%s %s\n' "${setting##*/}" "$line"
+    done
+    answer yes
+}
+
 list_fstab() {
     local entry
     [ -e /etc/fstab ] || answer no

@@ -36,6 +36,7 @@ extension CmanPlanner {
         for (name, node) in cman.nodes {
             settings.set(["legacy", "addresses", name], to: node.oldAddress?.host ?? "")
         }
+        for (key, value) in timers.overrides { settings.set(["legacy", "timers", key], to: value) }
         if root["addressHook"] == nil { settings.set(["manageAddresses"], to: "true") }
         settings.set(["state"], to: NodePaths.bridgeState)
         settings.set(["admin"], to: NodePaths.bridgeSocket)

@@ -73,6 +73,8 @@ final class CmanPlanner {
     var hostStorage = HostStorage()
     var lockTables: [LockTable] = []
     var mysqlServers: [String: [String: String]] = [:]
+    /// Empty unless the cluster runs kernel cman.
+    var timers = CmanTimerSettings()
 
     var request: Planner.Request { planner.request }
     var plan: UpgradePlan { planner.plan }
@@ -108,8 +110,9 @@ final class CmanPlanner {
     /// Each part relies on those before it.
     func run() throws {
         let parts: [() throws -> Void] = [
-            refusePacemaker, chooseMethod, awaitServices, arrange, inspectNodes, inspectStorage, checkDowntime,
-            measureMySQL, convert, measureServices, checkTarget, checkCluster, recordSystems, askQuestions,
+            refusePacemaker, chooseMethod, awaitServices, arrange, inspectNodes, readTimers, inspectStorage,
+            checkDowntime, measureMySQL, convert, measureServices, checkTarget, checkCluster, recordSystems,
+            askQuestions,
         ]
         for part in parts where !planner.hasFailed { try part() }
     }

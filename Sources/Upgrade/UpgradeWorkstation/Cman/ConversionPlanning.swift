@@ -4,8 +4,10 @@ import CmanConversion
 import CmanTools
 import Configuration
 import DaemonQueries
+import EngineKit
 import Glibc
 import Reporting
+import TotemNode
 import UpgradeAgent
 import UpgradeDriver
 import WireFormat
@@ -21,6 +23,7 @@ extension CmanPlanner {
         let files = try request.cman.converted == nil ? ownConversion() : editedConversion()
         guard !planner.hasFailed, let ringText = files[.corosyncConf], let cibText = files[.cib] else { return }
         let ring = try CorosyncConf(text: ringText, file: path(of: .corosyncConf))
+        checkTolerance(ofToken: Int(ring.timers.token.milliseconds))
         let key = Planner.randomBytes(Self.keyBytes)
         try planRings(ringText, ring, key: key)
         guard !planner.hasFailed else { return }
@@ -39,6 +42,7 @@ extension CmanPlanner {
         conversion.storage = hostStorage
         conversion.target = ConversionTarget(release: plan.system?.release)
         conversion.mysqlServers = mysqlServers
+        conversion.timers = timers
         conversion.isDriven = true
         return conversion
     }
