@@ -69,7 +69,7 @@ import Testing
 
     @Test func aFailedWriteIsKnownUntilOneSucceeds() throws {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        let file = FencingFile(besideState: "\(folder.path)/later/state", logger: logger)
+        let file = FencingFile(besideState: "\(folder.path)/later/still/state", logger: logger)
         file.save([:])
         file.flush()
         #expect(file.failure?.contains("must be fenced") == true)
