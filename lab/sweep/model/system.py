@@ -55,6 +55,7 @@ def install(cluster: Cluster, node: Node) -> None:
         "/etc/fstab": "/dev/sda / ext4 defaults 1 1\n",
         "/etc/passwd": machines.read(node.name, "/etc/passwd") + f"shop:x:{USER}:{USER}::/:/bin/sh\n",
         "/proc/stat": "btime 1\n",
+        "/proc/devices": "Character devices:\n  1 mem\n\nBlock devices:\n  8 sd\n253 device-mapper\n",
         "/proc/sys/net/ipv4/conf/eth0/promote_secondaries": "0\n",
         "/usr/sbin/dlm_stonith": "libstonithd.so.26\n",
         "/sys/block/sdb/holders/.none": "",
