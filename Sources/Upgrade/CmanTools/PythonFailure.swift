@@ -9,9 +9,11 @@ package enum PythonFailure {
 
     /// Nil unless `output` has a frame of a traceback. Its last two lines may have been joined.
     package static func explaining(_ output: String) -> String? {
-        guard let frame = output.matches(of: #/File "([^"\n]{1,200})", line (\d{1,9})(?:, in (\S{1,100}))?/#).last,
-            let line = output[frame.range.upperBound...].split(whereSeparator: \.isNewline).last
+        guard let frame = output.matches(of: #/File "([^"\n]{1,200})", line (\d{1,9})(?:, in (\S{1,100}))?/#).last
         else { return nil }
+        // The quoted source is indented, and what the script has printed before may be flushed after the error.
+        let lines = output[frame.range.upperBound...].split(whereSeparator: \.isNewline)
+        guard let line = lines.first(where: { !$0.hasPrefix("  ") }) else { return nil }
         let error = line.drop { $0 == " " }
         let kind = error.prefix { $0 != ":" }
         // A message may quote a line of a configuration file.

@@ -22,6 +22,7 @@ import UpgradeDriver
         "Traceback:\n  File \"<string>\", line 9, in ?\n  File \"devices\", line 366, in log_cycle\n%\n",
         "  File \"<string>\", line 366, in log_cycle\n    block.startswith(MAGIC)\n    ~~~~~~~~~~~~~~~~^^^^^^^\n%",
         "  File \"<string>\", line 366, in log_cycle %",
+        "  File \"<string>\", line 366, in log_cycle\n%\nwwid /dev/sdb 600a",
     ])
     func aTracebackBecomesACauseAndARemedy(form: String) {
         func reason(_ error: String) -> String {
