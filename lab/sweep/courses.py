@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from functools import partial
 
 from lab.legacy.system import CLUSTER_CONF, Generation
-from lab.sweep.calls import failure
 from lab.sweep.machines import ADDRESS, DISK, NODES, PORT
 from lab.sweep.model import corosync, pacemaker, system
 from lab.sweep.model.state import MOUNT, Cluster, Node, Part
@@ -244,7 +243,7 @@ def _lose_peer(cluster: Cluster) -> None:
 
 
 def _refuse_clients(cluster: Cluster) -> None:
-    cluster.state.answers["workstation: serving"] = failure("no answer")
+    cluster.state.nodes["node2"].refuses_clients = True
 
 
 def _plan(options: str = "") -> dict[str, Command]:

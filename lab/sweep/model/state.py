@@ -52,6 +52,8 @@ class Node:
     reaches_switch: bool = True
     package: str = "1.0"
     sort_order: str = "old"
+    refuses_clients: bool = False
+    """Once it has the primary."""
 
     @property
     def number(self) -> int:

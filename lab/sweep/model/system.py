@@ -92,6 +92,9 @@ def _hook(cluster: Cluster, call: Call) -> Reply:
         boot(cluster, cluster.state.nodes[call.words[0]], is_upgraded=call.tool == "upgrade-system")
     if call.tool == "convert-data" and call.tool not in cluster.state.nodes[call.words[0]].stuck:
         cluster.machines.write(call.words[0], f"{MOUNT}/orders/PG_VERSION", "15\n")
+    nodes = cluster.state.nodes.values()
+    if call.tool == "serving" and any(node.refuses_clients and Part.PRIMARY in node.parts for node in nodes):
+        return failure("no answer")
     return DONE
 
 
