@@ -13,10 +13,8 @@ from pathlib import Path
 from lab.campaign import command
 from lab.cluster.installation import Installation, install, named_corosync2
 from lab.harness import LaboratoryError
-from lab.outages.cluster import SpoiledError
-from lab.outages.configuration import mistaken
 from lab.outages.draw import draw
-from lab.outages.plan import COROSYNC2, Plan
+from lab.outages.plan import Plan, SpoiledError
 from lab.outages.record import record
 
 ATTEMPTS = 3
@@ -61,9 +59,6 @@ def _record_all(plans: list[Plan], output: Path, lanes: int) -> dict[int, list[s
     """Returns, for each seed, why attempts were discarded."""
     if os.geteuid():
         raise LaboratoryError("recording creates namespaces: run it as root")
-    daemons = {each.daemon for plan in plans for each in (plan, mistaken(plan).plan)}
-    if COROSYNC2 in daemons and not named_corosync2():
-        raise LaboratoryError(f"these seeds need corosync {COROSYNC2}: set RINGBRIDGE_DAEMON to its prefix")
     output.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix=".installation-", dir=output) as name:
         installation = install(Path(name), package=None)
@@ -78,7 +73,8 @@ def _record_all(plans: list[Plan], output: Path, lanes: int) -> dict[int, list[s
 def main() -> int:
     """Returns 0 if every seed has a recording, 1 if one stayed spoiled, and 2 if the laboratory failed."""
     options = _options()
-    plans = [draw(seed) for seed in dict.fromkeys(seed for seeds in options.seeds for seed in seeds)]
+    seeds = dict.fromkeys(seed for seeds in options.seeds for seed in seeds)
+    plans = [draw(seed, bool(named_corosync2())) for seed in seeds]
     if options.list:
         print("\n".join(f"seed-{plan.seed}: {plan}" for plan in plans))
         return 0

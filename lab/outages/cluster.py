@@ -1,11 +1,11 @@
-"""The reference cluster of one recording: each host's settings, the switch's faults, and the capture."""
+"""The reference cluster of one recording: each host's settings, the switch's faults, and the captures."""
 
 import re
 import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
@@ -18,9 +18,10 @@ from lab.cluster.installation import Installation
 from lab.cluster.journal import Journal
 from lab.cluster.node import Node
 from lab.cluster.waiting import wait_until
-from lab.harness import Laboratory, LaboratoryError, System, run
+from lab.harness import Host, Laboratory, LaboratoryError, System, run
+from lab.outages.captures import Captures
 from lab.outages.configuration import Settings, common
-from lab.outages.plan import COROSYNC2, DEBIAN13, ON_THE_SERVICE, Cause, Plan
+from lab.outages.plan import COROSYNC2, DEBIAN13, ON_THE_SERVICE, Cause, Plan, SpoiledError
 
 PATIENCE = 60
 """How many seconds a state may take to come, beyond corosync's own timeouts."""
@@ -30,12 +31,8 @@ MONITOR_TIMEOUT = 5
 """In seconds, where the service's monitor is made to hang."""
 SWITCH_LATENCY = 6
 """In a fence race, the power switch takes this many seconds, so that the second request reaches it too."""
-AGENTS = ("/usr/lib/ocf/resource.d/lab/writer", "/usr/sbin/fence_lab")
 MEMBERS = re.compile(r"\[QUORUM\] Members\[\d+\]:([ \d]*)")
-
-
-class SpoiledError(Exception):
-    """Something happened that the plan does not explain, so the recording's truth is unknown."""
+AGENTS = ("/usr/lib/ocf/resource.d/lab/writer", "/usr/sbin/fence_lab")
 
 
 @dataclass(frozen=True)
@@ -45,6 +42,18 @@ class Event:
     time: float
     action: str
     hosts: tuple[int, ...]
+
+
+class RecordedNode(Node):
+    """A host whose loss of power is noted, whoever causes it."""
+
+    before_power_off: Callable[[], None]
+
+    def power_off(self) -> None:
+        """Cuts the power."""
+        if self.host.is_on:
+            self.before_power_off()
+        super().power_off()
 
 
 class RecordedCluster(Cluster):
@@ -60,9 +69,21 @@ class RecordedCluster(Cluster):
         self.patience = PATIENCE + 2 * plan.detection
         self._lateness_at_fencing: float | None = None
         self._started: dict[int, float] = {}
-        self._tcpdump: subprocess.Popen[bytes] | None = None
+        self.tcpdumps = Captures(plan.link_type)
         self._delay_line: subprocess.Popen[bytes] | None = None
         self._delay = plan.distance
+
+    def new_node(self, number: int, host: Host) -> Node:
+        """What represents a host."""
+        node = RecordedNode(number, host, self.journal, self.syslog)
+
+        def before_power_off() -> None:
+            self.note("off", number)
+            # tcpdump runs outside the host, so the loss of power would not end it.
+            self.tcpdumps.end(number)
+
+        node.before_power_off = before_power_off
+        return node
 
     def note(self, action: str, *hosts: int) -> None:
         """Adds an event."""
@@ -70,7 +91,7 @@ class RecordedCluster(Cluster):
 
     def close(self) -> None:
         """Ends the programs that run on the switch."""
-        _kill(self._tcpdump)
+        self.tcpdumps.close()
         _kill(self._delay_line)
 
     def system(self, node: Node) -> System:
@@ -109,7 +130,7 @@ class RecordedCluster(Cluster):
         plan = self.plan
         cib = Cib(self.shape)
         # Without a survivor, no device has a delay.
-        cib.add_fence_devices(survivor=0 if plan.cause is Cause.FENCE_RACE else plan.recorder)
+        cib.add_fence_devices(survivor=0 if plan.cause is Cause.FENCE_RACE else plan.survivor)
         if plan.cause in ON_THE_SERVICE:
             preference = {"rsc": "writer", "node": plan.name(plan.victim), "score": "1000"}
             SubElement(cib.constraints, "rsc_location", preference, id="writer-on-victim")
@@ -158,7 +179,8 @@ class RecordedCluster(Cluster):
         if len(running) < len(self.nodes):
             # The others stand for nodes that were shut down cleanly, which Pacemaker does not fence.
             cib.set_properties({"startup-fencing": "false"})
-        nodes = [self.nodes[number] for number in running]
+        if not (nodes := [self.nodes[number] for number in running]):
+            return
         self.start(nodes, str(cib), lambda: self._is_ring(set(running)))
         if self.plan.qdevice and not wait_until(lambda: all(map(_has_device_vote, nodes)), START_TIME, period=1):
             raise SpoiledError("the quorum device does not vote")
@@ -173,7 +195,7 @@ class RecordedCluster(Cluster):
     def start_stack(self, number: int, ring: Iterable[int] = ()) -> None:
         """Starts corosync, and on a member Pacemaker too, once the nodes in `ring` have formed one."""
         node = self.hosts[number]
-        if self.start_corosync(node) and number in self.nodes:
+        if self.start_corosync(node) and number in self.nodes and self.plan.pacemaker:
             self.await_ring(ring)
             node.services.start("pacemaker")
 
@@ -191,6 +213,8 @@ class RecordedCluster(Cluster):
             super().boot(node)
             if not is_first:
                 self.note("boot", node.number)
+                if node.number in self.nodes:
+                    self.tcpdumps.begin(node)
                 if self.plan.starts_at_boot:
                     self.start_stack(node.number)
 
@@ -199,9 +223,6 @@ class RecordedCluster(Cluster):
             self._lateness_at_fencing = self.syslog.lateness
             if self.plan.cause is Cause.FENCE_RACE:
                 time.sleep(SWITCH_LATENCY)
-        # tcpdump runs outside the host, so the loss of power would not end it.
-        if self._tcpdump and target == self.shape.name(self.plan.recorder):
-            self._tcpdump.terminate()
         super()._fence(sender, target, reboots)
 
     @property
@@ -213,17 +234,21 @@ class RecordedCluster(Cluster):
         """The membership that a node has logged last, since corosync started."""
         started = self._started.get(number, time.time())
         for entry in reversed(self.syslog.entries):
-            if entry.host == number and entry.time >= started and (found := MEMBERS.search(entry.text)):
-                return set(map(int, found[1].split()))
+            if entry.host == number and entry.time >= started and (found := self.members_in(entry.text)):
+                return found
         return set()
+
+    def members_in(self, line: str) -> set[int]:
+        """The members that a line lists, if any."""
+        found = MEMBERS.search(line)
+        return set(map(int, found[1].split())) if found else set()
 
     def absent(self) -> list[int]:
         """The nodes that do not run both daemons, or that a running node lacks in its ring."""
         running = {number for number, node in self.nodes.items() if node.runs("corosync")}
         present = running.intersection(*map(self.members, running))
-        return sorted(
-            number for number, node in self.nodes.items() if not (number in present and node.runs("pacemaker"))
-        )
+        managed = {number for number in present if self.nodes[number].runs("pacemaker") or not self.plan.pacemaker}
+        return sorted(self.nodes.keys() - managed)
 
     def _is_ring(self, ring: set[int]) -> bool:
         return all(self.members(node) == ring for node in ring)
@@ -233,6 +258,10 @@ class RecordedCluster(Cluster):
 
     def await_ring(self, nodes: Iterable[int]) -> None:
         """Waits until these nodes have a ring of their own, or until fencing has intervened."""
+        if self.plan.second:
+            # Which rings two faults leave is not known beforehand.
+            time.sleep(self.plan.detection)
+            return
         ring = set(nodes)
         fences = self._count_fences()
         if not wait_until(lambda: self._is_ring(ring) or self._count_fences() > fences, self.patience):
@@ -274,11 +303,13 @@ class RecordedCluster(Cluster):
         ]
         return "{ " + ", ".join(f'"{name}"' for name in names) + " }"
 
-    def drop(self, *matches: str) -> None:
+    def drop(self, *matches: str, table: str = "fault") -> None:
         """Has the switch drop the frames that match, and no others. No host sees that in its capture or counters."""
         rules = "".join(f"{match} drop\n" for match in matches)
         chain = f"chain forward {{\ntype filter hook forward priority 0\n{rules}}}"
-        self.on_switch("nft", "-f", "-", given=f"flush ruleset\ntable bridge fault {{\n{chain}\n}}\n")
+        # Declaring the table first lets it be deleted even if it is new.
+        name = f"table bridge {table}"
+        self.on_switch("nft", "-f", "-", given=f"{name}\ndelete {name}\n{name} {{\n{chain}\n}}\n")
 
     def _insert_delay_line(self) -> None:
         """Each boot of the victim needs this, because it connects the port to the bridge again."""
@@ -302,20 +333,6 @@ class RecordedCluster(Cluster):
         assert self._delay_line and self._delay_line.stdin
         self._delay = seconds
         self._delay_line.stdin.write(f"{seconds}\n".encode())
-
-    def capture(self, path: Path) -> "subprocess.Popen[bytes]":
-        """Starts `tcpdump -i any` on the recorder, and returns once it listens. It ends if that node is fenced."""
-        enter = self.nodes[self.plan.recorder].host.enter_network
-        command = [*enter, "tcpdump", "-Z", "root", "-i", "any", "-y", self.plan.link_type, "-w", "-"]
-        # Otherwise a recorder that is fenced at once loses its last second, and the fault with it. In this mode each
-        # packet takes a whole snapshot length of the buffer.
-        command += ["--immediate-mode", "--snapshot-length=65535", "--buffer-size=65536"]
-        with path.open("wb") as file:
-            self._tcpdump = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=PIPE, bufsize=0)
-        assert self._tcpdump.stderr
-        if not any(b"listening on" in line for line in self._tcpdump.stderr):
-            raise LaboratoryError("tcpdump does not start")
-        return self._tcpdump
 
 
 def _has_device_vote(node: Node) -> bool:

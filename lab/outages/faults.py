@@ -2,8 +2,10 @@
 
 import re
 import signal
+import threading
 import time
 from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 from random import Random
@@ -11,9 +13,9 @@ from random import Random
 from lab.cluster.shape import QUORUM_SERVER
 from lab.cluster.waiting import wait_until
 from lab.outages import configuration
-from lab.outages.cluster import AGENTS, MONITOR_TIMEOUT, RecordedCluster, SpoiledError
+from lab.outages.cluster import AGENTS, MONITOR_TIMEOUT, RecordedCluster
 from lab.outages.configuration import DEFAULT_TOKEN, STRANGERS
-from lab.outages.plan import MISMATCHES, Cause, Plan, SecondFault
+from lab.outages.plan import CMAN, MISMATCHES, Cause, Plan, SecondFault, SpoiledError
 
 AFTERMATH = 6
 """For how many seconds a recording goes on after the cluster has reacted."""
@@ -21,6 +23,8 @@ MONITOR_INTERVAL = 10
 """Of the service, in seconds."""
 ELECTION_LOOP = 2
 """For how many seconds a loop of elections is recorded. It takes a whole core, and never rests."""
+HEALING = (Cause.ISOLATION, Cause.PARTITION, Cause.DEAF, Cause.MUTE, Cause.PAIR)
+"""Without fencing, these are repaired in half of the variants."""
 SUBDAEMONS = ("controld", "schedulerd", "based", "execd", "fenced", "attrd")
 
 
@@ -37,6 +41,7 @@ class Fault:
         self._cluster = cluster
         self._plan = plan = cluster.plan
         self._others = [node for node in plan.members if node not in plan.victims]
+        self._has_begun = threading.Event()
 
     def prepare(self) -> None:
         """Starts the cluster, and boots every other host that the cause needs."""
@@ -49,38 +54,61 @@ class Fault:
         if plan.cause in (Cause.DUPLICATE_ID, Cause.DUPLICATE_ADDRESS):
             is_addressed = plan.cause is Cause.DUPLICATE_ID
             cluster.add_stranger(STRANGERS[0], configuration.clone(plan), "common", is_addressed)
-        cluster.bring_up([node for node in plan.members if node != plan.victim or not starts_late(plan)])
+        late = plan.members if plan.cause is Cause.COLD_START else [plan.victim] * starts_late(plan)
+        cluster.bring_up([node for node in plan.members if node not in late])
 
     def happen(self) -> None:
         """Returns when the recording should end."""
-        cause = self._plan.cause
+        cluster, plan = self._cluster, self._plan
+        cause = plan.cause
         course: Callable[[], None] = self._mismatch if cause in MISMATCHES else getattr(self, f"_{cause.name.lower()}")
-        course()
-        if cause is not Cause.NEWER_CIB:
-            self._cluster.settle()
-        if self._plan.second:
-            self._hit_bystander(self._plan.second)
+        with ThreadPoolExecutor(1) as pool:
+            second = pool.submit(self._hit_bystander, plan.second) if plan.second else None
+            try:
+                course()
+            finally:
+                self._has_begun.set()
+            if second:
+                second.result()
+        if not plan.pacemaker and plan.daemon != CMAN and cause in HEALING and plan.variant % 2:
+            cluster.drop()
+            cluster.drop(table="second")
+            cluster.note("heal")
+            self._linger()
+        if plan.pacemaker and cause is not Cause.NEWER_CIB:
+            cluster.settle()
 
     def _hit_bystander(self, second: SecondFault) -> None:
-        """Does nothing if the first fault has cost the capture or the bystander: the second might leave no trace."""
-        cluster = self._cluster
+        """Does nothing if the first fault has cost the bystander its daemon: the second would leave no trace."""
+        cluster, plan = self._cluster, self._plan
         victim = cluster.nodes[second.victim]
-        recorder = cluster.nodes[self._plan.recorder]
-        if victim.times_fenced or recorder.times_fenced or not (victim.runs("corosync") and recorder.runs("corosync")):
-            return
-        if victim.number not in cluster.members(recorder.number):
-            return
-        cluster.note("second-fault", victim.number)
-        if second.cause is Cause.POWER_LOSS:
-            victim.is_broken = True
-            victim.power_off()
-        else:
-            victim.services.signal("corosync", signal.SIGKILL)
+        self._has_begun.wait()
+        time.sleep(second.delay * plan.detection)
+        with cluster.power:
+            if victim.times_fenced or not victim.runs("corosync"):
+                return
+            cluster.note("second-fault", victim.number)
+            ports = cluster.ports([victim.number])
+            if second.cause is Cause.POWER_LOSS:
+                victim.is_broken = True
+                victim.power_off()
+            elif second.cause in (Cause.CRASH, Cause.PAUSE):
+                is_crash = second.cause is Cause.CRASH
+                victim.services.signal("corosync", signal.SIGKILL if is_crash else signal.SIGSTOP)
+                cluster.note("kill" if is_crash else "freeze", victim.number)
+            else:
+                ways = {Cause.DEAF: ["oifname"], Cause.MUTE: ["iifname"]}.get(second.cause, ["iifname", "oifname"])
+                cluster.drop(*(f"{way} {ports}" for way in ways), table="second")
+        if second.cause is Cause.PAUSE:
+            time.sleep(plan.detection + plan.between(0.5, 4))
+            if not victim.times_fenced:
+                victim.services.signal("corosync", signal.SIGCONT)
+                cluster.note("resume", victim.number)
         self._linger()
-        cluster.settle()
 
     def _begin(self) -> None:
         self._cluster.note("fault", *self._plan.victims)
+        self._has_begun.set()
 
     def _linger(self) -> None:
         time.sleep(self._plan.detection + AFTERMATH + 2)
@@ -123,6 +151,14 @@ class Fault:
         self._rejoin(self._plan.victim)
         time.sleep(AFTERMATH)
 
+    def _cold_start(self) -> None:
+        self._begin()
+        for node in self._plan.members:
+            self._cluster.start_corosync(self._cluster.nodes[node])
+            time.sleep(self._plan.between(0.3, 2))
+        self._cluster.await_ring(self._plan.members)
+        time.sleep(AFTERMATH)
+
     def _reload(self) -> None:
         self._begin()
         for node, settings in list(self._cluster.settings.items()):
@@ -163,6 +199,7 @@ class Fault:
         send = partial(self._cluster.nodes[self._plan.victim].services.signal, "corosync")
         self._begin()
         send(which)
+        self._cluster.note("kill" if which is signal.SIGKILL else "freeze", self._plan.victim)
         return send
 
     def _resume(self, send: Callable[[signal.Signals], None]) -> None:
@@ -200,6 +237,7 @@ class Fault:
             time.sleep(random.uniform(0.3, 1) * self._plan.between(0.6, 1.4) * scale)
             send(signal.SIGCONT)
             time.sleep(0.05)
+        self._cluster.note("resume", self._plan.victim)
 
     def _between(
         self, these: Iterable[int], those: Iterable[int], links: Iterable[int] | None = None
@@ -449,6 +487,7 @@ class Fault:
         self._drop(*self._between(self._plan.victims, self._others))
         self._linger()
         self._cluster.drop()
+        self._cluster.note("heal")
         time.sleep(AFTERMATH)
 
     def _fencing_fails(self) -> None:

@@ -8,6 +8,14 @@ from lab.cluster.shape import CLIENT, Shape
 COROSYNC2 = "2.4.6"
 DEBIAN12 = "3.1.7"
 DEBIAN13 = "3.1.9"
+CMAN_DETECTION = 26
+"""In seconds: `deadnode_timeout`, and the `hello_timer` at which it is checked."""
+CMAN = "cman"
+"""The daemon and the transport of a cluster of `ringbridge node`, which emulates kernel cman."""
+
+
+class SpoiledError(Exception):
+    """Something happened that the plan does not explain, so the recording's truth is unknown."""
 
 
 class Cause(StrEnum):
@@ -18,6 +26,7 @@ class Cause(StrEnum):
     PLANNED_RESTART = "planned-restart"
     ROLLING_RESTART = "rolling-restart"
     JOIN = "join"
+    COLD_START = "cold-start"
     RELOAD = "reload"
     PLANNED_MOVE = "planned-move"
     MAINTENANCE = "maintenance"
@@ -86,7 +95,7 @@ class Cause(StrEnum):
 
 HEALTHY = frozenset(
     {Cause.NOTHING, Cause.PLANNED_STOP, Cause.PLANNED_RESTART, Cause.ROLLING_RESTART, Cause.JOIN, Cause.RELOAD}
-    | {Cause.PLANNED_MOVE, Cause.MAINTENANCE, Cause.PLANNED_REBOOT, Cause.UPGRADE, Cause.DISABLED}
+    | {Cause.PLANNED_MOVE, Cause.MAINTENANCE, Cause.PLANNED_REBOOT, Cause.UPGRADE, Cause.DISABLED, Cause.COLD_START}
 )
 UPGRADES = frozenset(
     {Cause.UPGRADE, Cause.REJECTED_CONFIG, Cause.OLD_FEATURE_SET, Cause.OLD_SCHEMA, Cause.NEWER_CIB}
@@ -119,10 +128,12 @@ class LogStyle:
 
 @dataclass(frozen=True)
 class SecondFault:
-    """What happens to a bystander once the cluster has reacted to the first fault."""
+    """What happens to a bystander while the cluster is still reacting to the first fault."""
 
     cause: Cause
     victim: int
+    delay: float
+    """After the first fault, in multiples of the time that the cluster needs to drop a node."""
 
 
 @dataclass(frozen=True)
@@ -177,9 +188,10 @@ class Plan:
     distance: float
     """The normal delay to and from the first victim, in seconds each way."""
 
-    recorder: int
+    survivor: int
+    """The node that wins a fence race. The administrator has its corosync.conf and its key."""
     start: str
-    """The capture begins `before` the fault, `during` the timeouts that follow it, or `after` them."""
+    """The captures begin `before` the fault, `during` the timeouts that follow it, or `after` them."""
     lead: float
     """How many seconds pass between a settled cluster and the fault."""
     link_type: str
@@ -225,7 +237,7 @@ class Plan:
     @property
     def detection(self) -> float:
         """How long the ring takes to drop a silent node: the token timeout, and the consensus timeout of 1.2 times that."""
-        return 2.2 * self.timeout
+        return CMAN_DETECTION if self.daemon == CMAN else 2.2 * self.timeout
 
     def between(self, low: float, high: float) -> float:
         """The value that `strength` chooses."""
@@ -247,6 +259,7 @@ class Plan:
             "qdevice": self.qdevice,
         }
         features |= {
+            "pacemaker": self.pacemaker,
             "postgresql": self.postgresql,
             "noise": self.noise,
             "starts-at-boot": self.starts_at_boot,
@@ -258,4 +271,4 @@ class Plan:
         cluster = f"{self.daemon} {self.transport} nodes={self.nodes} token={self.token} {words}".strip()
         victims = ",".join(map(str, self.victims))
         then = f", then {self.second.cause} {self.second.victim}" if self.second else ""
-        return f"{self.cause} {victims}{then}; {cluster}; recorded on {self.recorder}, from {self.start}"
+        return f"{self.cause} {victims}{then}; {cluster}; recorded from {self.start}"

@@ -5,6 +5,7 @@ import dataclasses
 import gzip
 import json
 import math
+import os
 import re
 import shutil
 import struct
@@ -19,15 +20,18 @@ from lab.cluster.shape import CLIENT, QUORUM_SERVER
 from lab.cluster.syslog import Entry
 from lab.harness import Laboratory
 from lab.outages import logs
-from lab.outages.cluster import PATIENCE, RecordedCluster, SpoiledError
+from lab.outages.cluster import RecordedCluster
+from lab.outages.cman import CmanCluster
 from lab.outages.configuration import LOG_FILE
 from lab.outages.faults import Fault
-from lab.outages.plan import HEALTHY, UPGRADES, Cause, Plan
+from lab.outages.plan import CMAN, HEALTHY, UPGRADES, Cause, Plan, SpoiledError
 
 LOG_FILES = (LOG_FILE, "/var/log/pacemaker/pacemaker.log")
 ROLES = {QUORUM_SERVER: "qnetd", CLIENT: "client"}
 LATENESS_LIMIT = 0.4
 """A machine that keeps a thread waiting for more seconds than this makes stalls of its own."""
+CMAN_LEAD = 6
+"""In seconds. An idle member of kernel cman sends only every five."""
 FILE_HEADER, PACKET_HEADER = 24, struct.Struct("=IIII")
 
 NO_NODE_FAILS = HEALTHY | UPGRADES | {Cause.QDEVICE, Cause.TOO_MANY_STOPPED, Cause.UPLINK_LOST, Cause.FORGOTTEN_BAN}
@@ -92,20 +96,19 @@ def _rotate(cluster: RecordedCluster) -> None:
             path.write_bytes(b"")
 
 
-def _run(cluster: RecordedCluster, capture: Path) -> float:
-    """Returns when the capture began."""
+def _run(cluster: RecordedCluster, scratch: Path) -> float:
+    """Returns when the captures began."""
     fault = Fault(cluster)
     fault.prepare()
     _rotate(cluster)
-    tcpdump = cluster.capture(capture)
+    cluster.tcpdumps.directory = scratch
+    for node in cluster.nodes.values():
+        cluster.tcpdumps.begin(node)
     began = time.time()
     cluster.syslog.lateness = 0.0
-    time.sleep(cluster.plan.lead)
+    time.sleep(cluster.plan.lead + CMAN_LEAD * (cluster.plan.daemon == CMAN))
     fault.happen()
-    tcpdump.terminate()
-    summary = tcpdump.communicate(timeout=PATIENCE)[1]
-    if b"\n0 packets dropped by kernel" not in summary:
-        raise SpoiledError(f"tcpdump has lost packets: {summary.decode().split()}")
+    cluster.tcpdumps.finish()
     if cluster.lateness > LATENESS_LIMIT:
         raise SpoiledError(f"the machine stalled for {cluster.lateness:.1f} s")
     return began
@@ -134,11 +137,13 @@ def record(plan: Plan, scratch: Path, installation: Installation, discarded: Seq
     `discarded` has the reasons why earlier attempts were spoiled.
     """
     with Journal(scratch) as journal, Laboratory(scratch / "hosts", plan.links) as laboratory:
-        cluster = RecordedCluster(plan, installation, laboratory, journal)
+        cluster = (CmanCluster if plan.daemon == CMAN else RecordedCluster)(plan, installation, laboratory, journal)
         with contextlib.closing(cluster), cluster.running(scratch, networks=0):
-            began = _run(cluster, scratch / "capture.pcap")
+            began = _run(cluster, scratch)
             # The logs are taken while all daemons run, so that they show nothing of the laboratory's end.
             end = time.time()
+            events = list(cluster.events)
+            load = os.getloadavg()[0]
             entries = sorted(cluster.syslog.entries, key=lambda entry: entry.time)
             lateness = cluster.lateness
             service = cluster.service_runs()
@@ -150,6 +155,10 @@ def record(plan: Plan, scratch: Path, installation: Installation, discarded: Seq
     second = next((event.time for event in cluster.events if event.action == "second-fault"), math.inf)
     if entry := unplanned(plan, [entry for entry in entries if entry.time < second], fault, fenced):
         raise SpoiledError(f"node {entry.host} logged {entry.text.strip()!r}")
+    frozen = {host for event in events if event.action == "freeze" for host in event.hosts}
+    for entry in entries:
+        if second <= entry.time < fenced and STARVED.search(entry.text) and entry.host not in frozen:
+            raise SpoiledError(f"node {entry.host} logged {entry.text.strip()!r}")
     if fences and (fenced < fault or plan.cause in HEALTHY):
         raise SpoiledError(f"node {fences[0]['node']} was fenced without a fault")
     start = {
@@ -160,13 +169,17 @@ def record(plan: Plan, scratch: Path, installation: Installation, discarded: Seq
 
     result = scratch / "recording"
     result.mkdir()
-    (result / "capture.pcap.gz").write_bytes(
-        gzip.compress(trim((scratch / "capture.pcap").read_bytes(), start), compresslevel=1)
-    )
+    captures = {}
+    for path, node in cluster.tcpdumps.files.items():
+        # A node that has lost power before the captures were to begin has none.
+        if len(packets := trim(path.read_bytes(), start)) > FILE_HEADER:
+            captures[f"{path.name}.gz"] = node
+            (result / f"{path.name}.gz").write_bytes(gzip.compress(packets, compresslevel=1))
     for name, is_given in (("authkey", plan.has_key), ("corosync.conf", plan.has_config)):
         if is_given:
-            shutil.copy(cluster.hosts[plan.recorder].host.disk / "etc/corosync" / name, result)
-    logs.write(result / "logs", nodes, plan.archive, end)
+            shutil.copy(cluster.hosts[plan.survivor].host.disk / "etc/corosync" / name, result)
+    if plan.daemon != CMAN:
+        logs.write(result / "logs", nodes, plan.archive, end)
     hosts = {
         host: {
             "name": plan.name(host),
@@ -182,11 +195,13 @@ def record(plan: Plan, scratch: Path, installation: Installation, discarded: Seq
         "fault": fault,
         "end": end,
         "lateness": lateness,
+        "load": load,
+        "captures": captures,
         "fences": fences,
         "service": service,
         "absent": absent,
         "discarded": list(discarded),
     }
-    truth |= {"events": list(map(dataclasses.asdict, cluster.events)), "log": list(map(dataclasses.asdict, entries))}
+    truth |= {"events": list(map(dataclasses.asdict, events)), "log": list(map(dataclasses.asdict, entries))}
     (result / "truth.json").write_text(json.dumps(truth) + "\n")
     return result

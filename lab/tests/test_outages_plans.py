@@ -6,7 +6,6 @@ import struct
 import tarfile
 import tempfile
 import unittest
-from collections import Counter
 from dataclasses import replace
 from datetime import UTC, datetime
 from ipaddress import ip_address, ip_network
@@ -17,12 +16,12 @@ from lab.cluster import syslog
 from lab.cluster.shape import CLIENT, QUORUM_SERVER, SERVICE, TOKENS
 from lab.cluster.syslog import Entry
 from lab.outages import configuration, logs
-from lab.outages.draw import FORMS, LOSING_POWER, NEEDS, draw
+from lab.outages.draw import FORMS, LARGE, NEEDS, draw
 from lab.outages.faults import Fault
-from lab.outages.plan import COROSYNC2, HEALTHY, MISMATCHES, Cause, LogStyle
+from lab.outages.plan import CMAN, COROSYNC2, HEALTHY, MISMATCHES, Cause, LogStyle
 from lab.outages.record import trim, unplanned
 
-PLANS = [draw(seed) for seed in range(1, 2001)]
+PLANS = [draw(seed) for seed in range(1, 6001)]
 NOON = datetime(2026, 7, 5, 12, tzinfo=UTC).timestamp()
 
 
@@ -40,16 +39,16 @@ class Drawing(unittest.TestCase):
 
     def test_every_cause_size_and_form_is_drawn(self):
         self.assertEqual({plan.cause for plan in PLANS}, set(Cause))
-        self.assertEqual({plan.nodes for plan in PLANS}, set(range(2, 6)))
+        self.assertEqual({plan.nodes for plan in PLANS}, {2, 3, 4, 5, LARGE})
         self.assertEqual({style.form for plan in PLANS for style in plan.logs}, set(FORMS))
         self.assertEqual(len({(plan.start, plan.has_key, plan.has_config) for plan in PLANS}), 12)
 
     def test_clusters_are_reference_clusters(self):
-        self.assertTrue(all(plan.shape.pacemaker for plan in PLANS))
+        self.assertGreater(sum(plan.shape.pacemaker for plan in PLANS) / len(PLANS), 0.55)
         self.assertEqual({plan.token for plan in PLANS}, set(TOKENS))
         self.assertEqual({plan.starts_at_boot for plan in PLANS}, {False, True})
         self.assertEqual({style.is_rotated for plan in PLANS for style in plan.logs}, {False, True})
-        self.assertAlmostEqual(sum(plan.shape.postgresql for plan in PLANS) / len(PLANS), 0.1, delta=0.03)
+        self.assertAlmostEqual(sum(plan.shape.postgresql for plan in PLANS) / len(PLANS), 0.06, delta=0.02)
         self.assertAlmostEqual(sum(plan.shape.noise for plan in PLANS) / len(PLANS), 0.5, delta=0.05)
 
     def test_every_host_has_its_own_address_in_the_subnet(self):
@@ -60,14 +59,21 @@ class Drawing(unittest.TestCase):
             self.assertTrue(all(address in ip_network(plan.shape.subnet(0)) for address in addresses))
 
     def test_a_second_fault_hits_a_bystander_of_an_outage(self):
-        drawn = [plan for plan in PLANS if plan.second]
-        self.assertAlmostEqual(len(drawn) / len(PLANS), 0.13, delta=0.04)
-        for plan in drawn:
+        for plan in (plan for plan in PLANS if plan.second):
             self.assertNotIn(plan.cause, HEALTHY)
-            self.assertIn(plan.second.victim, set(plan.members) - {plan.recorder, *plan.victims})
+            self.assertIn(plan.second.victim, set(plan.members) - {plan.survivor, *plan.victims})
 
-    def test_about_a_fifth_is_healthy(self):
-        self.assertAlmostEqual(Counter(plan.cause in HEALTHY for plan in PLANS)[True] / len(PLANS), 0.2, delta=0.03)
+    def test_any_sixty_seeds_have_the_same_mix(self):
+        for first in (0, 7, 1234):
+            sample = PLANS[first : first + 60]
+            faulty = [plan.transport for plan in sample if plan.cause not in HEALTHY]
+            self.assertEqual((len(faulty), faulty.count("udpu"), faulty.count(CMAN)), (54, 10, 10))
+            self.assertEqual(sum(plan.second is not None for plan in sample), 30)
+            self.assertEqual(sum(plan.nodes == LARGE for plan in sample), 2)
+
+    def test_corosync_2_is_drawn_only_if_it_is_installed(self):
+        drawn = [draw(seed, has_corosync2=False) for seed in range(600)]
+        self.assertNotIn(COROSYNC2, {configuration.mistaken(plan).plan.daemon for plan in drawn})
 
     def test_every_cause_has_a_course(self):
         for cause in set(Cause) - MISMATCHES:
@@ -76,18 +82,14 @@ class Drawing(unittest.TestCase):
     def test_clusters_are_ones_that_corosync_accepts_and_the_cause_needs(self):
         for plan in PLANS:
             needs = NEEDS[plan.cause]
-            self.assertIn(plan.nodes, needs.nodes)
-            self.assertIn(plan.transport, needs.transports)
-            self.assertLessEqual({*plan.victims, *plan.senders, plan.recorder}, set(plan.members))
+            self.assertIn(plan.nodes, [*needs.nodes, LARGE])
+            self.assertIn(plan.transport, [*needs.transports, CMAN])
+            self.assertLessEqual({*plan.victims, *plan.senders, plan.survivor}, set(plan.members))
             self.assertFalse(plan.daemon == COROSYNC2 and plan.transport == "knet")
             if plan.daemon != COROSYNC2 and plan.transport != "knet":
                 self.assertEqual((plan.cipher, plan.links), ("none", 1))
             self.assertFalse(plan.distance and plan.links == 2)
-            self.assertEqual(plan.logs[plan.recorder - 1].offset, 0)
-
-    def test_the_recorder_keeps_its_power(self):
-        for plan in (plan for plan in PLANS if plan.cause in LOSING_POWER):
-            self.assertNotIn(plan.recorder, plan.victims)
+            self.assertEqual(plan.logs[plan.survivor - 1].offset, 0)
 
     def test_stopping_too_many_leaves_no_majority(self):
         for plan in plans(Cause.TOO_MANY_STOPPED):

@@ -3,15 +3,15 @@
 import argparse
 import os
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 from lab.outages.judge.answers import Analyser, AnalysisError, Finding, parse
-from lab.outages.judge.figures import RIGHT_PERCENT, Figures
+from lab.outages.judge.facts import false_facts
+from lab.outages.judge.figures import CAPTURES, EVERYTHING, INPUTS, LOGS, ONE_CAPTURE, Figures
 from lab.outages.judge.truth import Truth, read
-from lab.outages.judge.twins import twins
-from lab.outages.judge.verdict import RIGHT, Outcome, Verdict, judge
+from lab.outages.judge.verdict import Grade, judge
 
-SOURCES = ("packets", "logs", "both")
 TEST_BUILD = Path(__file__).resolve().parents[3] / ".build-test/debug/ringbridge"
 
 
@@ -24,9 +24,8 @@ def _options() -> argparse.Namespace:
     parser.add_argument(
         "--program", type=Path, default=program, help="the build to judge (default: RINGBRIDGE, or the test build)"
     )
-    parser.add_argument("--only", choices=SOURCES, help="judge one source of evidence")
-    parser.add_argument("--outcome-only", action="store_true", help="switch off the rules, and count only false calm")
-    parser.add_argument("--all", action="store_true", help="also print the recordings that were diagnosed rightly")
+    parser.add_argument("--only", choices=INPUTS, help="judge one kind of input")
+    parser.add_argument("--all", action="store_true", help="also print the reports that are not wrong")
     parser.add_argument("--keep", type=Path, metavar="DIRECTORY", help="keep the program's reports there")
     return parser.parse_args()
 
@@ -48,60 +47,61 @@ def _describe(finding: Finding) -> str:
     return f"{finding.severity} [{'; '.join(filter(None, parts))}] {finding.summary!r}"
 
 
-def _judge(analyser: Analyser, directory: Path, truth: Truth, source: str, options: argparse.Namespace) -> Verdict:
+def _inputs(directory: Path, truth: Truth) -> Iterator[tuple[str, list[str], bool]]:
+    """The kind of each input, its captures, and whether it has the logs. Emulated members of cman write none."""
+    captures, has_logs = list(truth.captures), (directory / "logs").exists()
+    yield EVERYTHING, captures, has_logs
+    if has_logs:
+        yield LOGS, [], True
+        yield CAPTURES, captures, False
+    for node in sorted(set(truth.captures.values())):
+        yield ONE_CAPTURE, [name for name in captures if truth.captures[name] == node], False
+
+
+def _judge(directory: Path, truth: Truth, options: argparse.Namespace, figures: Figures) -> None:
     """Prints what was wrong."""
-    head = f"seed-{truth.seed} {source}"
-    try:
-        report = analyser.report(directory, source)
+    for kind, captures, has_logs in _inputs(directory, truth):
+        if options.only not in (None, kind):
+            continue
+        name = f"seed-{truth.seed}, " + (f"node {truth.captures[captures[0]]}" if kind == ONE_CAPTURE else kind)
+        try:
+            text = Analyser(options.program).report(directory, captures, has_logs)
+            report, findings = parse(text)
+        except AnalysisError as error:
+            print(f"{name}: no report ({truth})\n    {error}")
+            figures.add(kind, Grade.WRONG, has_false_fact=False, is_healthy=not truth.faults)
+            continue
         if options.keep:
-            (options.keep / f"seed-{truth.seed}-{source}.json").write_text(report)
-        findings = parse(report)
-    except AnalysisError as error:
-        print(f"{head}: {Outcome.FAILED} ({truth})\n    {error}")
-        return Verdict(Outcome.FAILED)
-    verdict = judge(findings, truth, source)
-    if verdict.is_falsely_calm:
-        print(f"{head}: FALSE CALM ({truth})")
-    if options.outcome_only:
-        return verdict
-    if options.all or verdict.false_criticals or verdict.outcome not in (*RIGHT, Outcome.QUIET, Outcome.INVISIBLE):
-        print(f"{head}: {verdict.outcome} ({truth})")
-        for finding in dict.fromkeys([*findings[: 2 if truth.second else 1], *verdict.false_criticals]):
-            print(f"    {'FALSE ' * (finding in verdict.false_criticals)}{_describe(finding)}")
-        if others := twins(truth, source):
-            print(f"    the same evidence: {', '.join(sorted(others))}")
-    return verdict
+            (options.keep / f"{name}.json").write_text(text)
+        verdict = judge(findings, truth, is_called_good=report["end"]["verdict"] == "good")
+        false = false_facts(report, truth)
+        figures.add(kind, verdict.grade, bool(false), is_healthy=not truth.faults)
+        if options.all or false or verdict.grade is Grade.WRONG:
+            print(f"{name}: {verdict.grade} ({truth})")
+            for finding in (finding for finding in findings if finding.severity != "notice"):
+                print(f"    {'FALSE ' * (finding in verdict.false_findings)}{_describe(finding)}")
+            print("".join(f"    FALSE FACT {fact}\n" for fact in false), end="")
 
 
 def main() -> int:
     """Returns 0 if all figures meet their targets, 1 if one does not, and 2 if the recordings or the program are unusable."""
     options = _options()
+    figures, loads = Figures(), []
     try:
-        recordings = [recording for directory in options.directories for recording in _recordings(directory)]
-        analyser = Analyser(options.program, *["--outcome-only"] * options.outcome_only)
-        figures = {source: Figures(RIGHT_PERCENT[source]) for source in SOURCES if options.only in (None, source)}
         if options.keep:
             options.keep.mkdir(parents=True, exist_ok=True)
-        damaged = 0
-        for directory in recordings:
+        for directory in (recording for given in options.directories for recording in _recordings(given)):
             try:
                 truth = read(directory)
             except (ValueError, KeyError, TypeError, EOFError) as error:
                 raise ValueError(f"{directory} is damaged ({error!r}): remove it, and record its seed again") from error
-            damaged += truth.leaves_damage
-            for source in figures:
-                figures[source].add(_judge(analyser, directory, truth, source, options), truth.is_healthy)
-    except (AnalysisError, OSError, ValueError) as error:
+            loads.append(truth.load)
+            _judge(directory, truth, options, figures)
+    except (OSError, ValueError) as error:
         print(f"judge: {error}", file=sys.stderr)
         return 2
-    print(f"{damaged} of {len(recordings)} recordings end with a node or the service down")
-    if options.outcome_only:
-        for source, each in figures.items():
-            print(f"{source}: {each.false_calms} of them are calm")
-        return 1 if any(each.false_calms or each.outages[Outcome.FAILED] for each in figures.values()) else 0
-    for source, each in figures.items():
-        print(f"{source}:\n{each}")
-    return 0 if all(each.meets_targets for each in figures.values()) else 1
+    print(f"{len(loads)} recordings, at a load of {min(loads):.1f} to {max(loads):.1f}\n{figures}")
+    return 0 if figures.meets_targets else 1
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -32,6 +33,9 @@ class Finding:
     """The nodes on which the service is said to have started."""
     is_service_down: bool = False
     """Whether the service is said to have stayed down."""
+    is_decided: bool = True
+    fenced: frozenset[int] = frozenset()
+    """The nodes that are said to have been fenced."""
     names: frozenset[str] = frozenset()
     restart_names: frozenset[str] = frozenset()
     """Logs without a membership show no node IDs. These then stand for `nodes` and `restarts`."""
@@ -47,22 +51,27 @@ def _finding(finding: dict[str, Any]) -> Finding:
     return Finding(
         finding["severity"],
         frozenset(causes),
-        frozenset(finding.get("nodes", ())),
+        frozenset(finding.get("nodes", ())) - frozenset(finding.get("guessed_nodes", ())),
         frozenset(finding.get("addresses", ())),
         frozenset(finding.get("links", ())),
         frozenset(consequence["kind"] for consequence in finding.get("consequences", ())),
         finding["summary"],
         frozenset(node for each in service if each["kind"] == "resource-started" for node in each["nodes"]),
         any(each["kind"] == "resource-down" for each in service),
+        is_decided=finding["cause"] != "undecided",
+        fenced=frozenset(
+            node for each in finding.get("consequences", ()) if each["kind"] == "node-fenced" for node in each["nodes"]
+        ),
         names=frozenset(finding.get("names", ())),
         restart_names=frozenset(re.findall(r"started on (\S+), after", unnumbered)),
     )
 
 
-def parse(text: str) -> list[Finding]:
-    """The findings of `analyze --json`, in its order."""
+def parse(text: str) -> tuple[dict[str, Any], list[Finding]]:
+    """The report of `analyze --json`, and its findings in their order."""
     try:
-        return list(map(_finding, json.loads(text)["findings"]))
+        report = json.loads(text)
+        return report, list(map(_finding, report["findings"]))
     except (ValueError, KeyError, TypeError) as error:
         raise AnalysisError(f"its output is not a report: {error!r}") from error
 
@@ -70,8 +79,7 @@ def parse(text: str) -> list[Finding]:
 class Analyser:
     """A build of the program."""
 
-    def __init__(self, program: Path, *options: str) -> None:
-        self._options = options
+    def __init__(self, program: Path) -> None:
         self._program = program
 
     def _run(self, *arguments: str | Path) -> str:
@@ -86,16 +94,14 @@ class Analyser:
             raise AnalysisError(f"exit status {done.returncode}: {done.stderr.strip()[:200]}")
         return done.stdout
 
-    def report(self, directory: Path, source: str) -> str:
-        """What it prints about the `packets`, the `logs` or `both` of a recording. It is never told which node recorded."""
-        arguments: list[str | Path] = ["--json", *self._options]
+    def report(self, directory: Path, captures: Sequence[str], has_logs: bool) -> str:
+        """What it prints about a part of a recording. It is never told which node recorded."""
+        arguments: list[str | Path] = ["--json"]
         if (directory / "corosync.conf").exists():
             arguments += ["--config", directory / "corosync.conf"]
-        if source != "packets":
+        if has_logs:
             files = sorted(path for path in (directory / "logs").rglob("*") if path.is_file())
             arguments += [word for path in files for word in ("--log", str(path))]
-        if source == "logs":
-            return self._run(*arguments)
-        if (directory / "authkey").exists():
+        if captures and (directory / "authkey").exists():
             arguments += ["--key", directory / "authkey"]
-        return self._run(*arguments, directory / "capture.pcap.gz")
+        return self._run(*arguments, *(directory / name for name in captures))

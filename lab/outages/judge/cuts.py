@@ -9,23 +9,18 @@ import re
 import sys
 import tempfile
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 from lab.outages.judge.__main__ import TEST_BUILD, _describe, _recordings
-from lab.outages.judge.answers import Analyser, AnalysisError, Finding, parse
-from lab.outages.judge.truth import Truth, read
-from lab.outages.judge.verdict import _blamed, _has_true_consequences, judge
+from lab.outages.judge.answers import Analyser, AnalysisError, parse
+from lab.outages.judge.truth import read
+from lab.outages.judge.verdict import judge
 
 GREP = re.compile("error|crit|warn|fenc", re.IGNORECASE)
 TAIL = 50
-SEQUELS = {
-    "resource-failed": re.compile(r"Result of (start|monitor) operation for .*: (error|Timed Out|not running)"),
-    "pacemaker-died": re.compile(r"Shutting cluster down because|\] (exited with status [1-9]|terminated with signal)"),
-}
-"""What a node logs if a cause has really happened to it."""
 
 
 def _syslog(entry: dict[str, Any], name: str) -> str:
@@ -55,18 +50,6 @@ def cuts(document: dict[str, Any]) -> Iterator[tuple[str, str, dict[str, list[st
     yield "the last lines of each node", "all", {name: lines[-TAIL:] for name, lines in whole.items()}
 
 
-def is_true_of_a_part(finding: Finding, truth: Truth, log: Sequence[dict[str, Any]]) -> bool:
-    """A part may show only what followed from the fault. It is true to report that, if it happened to those nodes."""
-    blamed = _blamed(finding, truth)
-    if finding.causes & {"host-down", "node-killed"} and "fence" in finding.summary:
-        affected = truth.fenced
-    elif len(finding.causes) == 1 and (pattern := SEQUELS.get(min(finding.causes))):
-        affected = {entry["host"] for entry in log if pattern.search(entry["text"])}
-    else:
-        return False
-    return bool(blamed) and blamed <= affected and _has_true_consequences(finding, truth)
-
-
 def _report(analyser: Analyser, files: dict[str, list[str]]) -> str | None:
     """None if the part is refused, as an empty one is."""
     with tempfile.TemporaryDirectory(prefix="ringbridge-cut-") as directory:
@@ -75,7 +58,7 @@ def _report(analyser: Analyser, files: dict[str, list[str]]) -> str | None:
             path.parent.mkdir(parents=True)
             path.write_text("".join(lines))
         try:
-            return analyser.report(Path(directory), "logs")
+            return analyser.report(Path(directory), [], has_logs=True)
         except AnalysisError as error:
             if not str(error).startswith("exit status 2:"):
                 raise
@@ -91,25 +74,23 @@ def main() -> int:
     options = parser.parse_args()
     analyser = Analyser(options.program)
     recordings = [(path, read(path)) for path in _recordings(options.directory)]
-    outages = [(path, truth) for path, truth in recordings if not truth.is_healthy][: options.outages]
+    outages = [(path, truth) for path, truth in recordings if truth.faults and not truth.is_cman][: options.outages]
     counts: dict[str, Counter[str]] = {}
     for path, truth in outages:
         document = json.loads((path / "truth.json").read_text())
         for kind, name, files in cuts(document):
             report = _report(analyser, files)
             is_good = report is not None and json.loads(report)["end"]["verdict"] == "good"
-            suspect = judge(parse(report), truth, "logs").false_criticals if report else ()
-            false = [finding for finding in suspect if not is_true_of_a_part(finding, truth, document["log"])]
-            counts.setdefault(kind, Counter()).update(
-                parts=1, refused=not report, good=is_good, false=bool(false), sequels=len(suspect) > len(false)
-            )
+            suspect = judge(parse(report)[1], truth).false_findings if report else ()
+            false = [finding for finding in suspect if finding.severity == "critical"]
+            counts.setdefault(kind, Counter()).update(parts=1, refused=not report, good=is_good, false=bool(false))
             for problem in ["GOOD VERDICT"] * is_good + [f"FALSE {_describe(finding)}" for finding in false]:
                 print(f"seed-{truth.seed} ({truth}), {kind}, {name}: {problem}")
     print(f"{len(outages)} outages")
     for kind, count in counts.items():
         print(
             f"{kind}: {count['parts']} parts, {count['refused']:d} refused, {count['good']:d} with a good verdict, "
-            f"{count['false']:d} with a false critical finding, {count['sequels']:d} with a true sequel for a cause"
+            f"{count['false']:d} with a false critical finding"
         )
     return int(any(count["good"] or count["false"] for count in counts.values()))
 

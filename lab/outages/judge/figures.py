@@ -1,63 +1,49 @@
-"""Sums up the verdicts for one source of evidence, and compares them with the targets."""
+"""Sums up the verdicts for each kind of input, and compares them with the targets."""
 
 from collections import Counter
 from dataclasses import dataclass, field
 
-from lab.outages.judge.verdict import RIGHT, Outcome, Verdict
+from lab.outages.judge.verdict import Grade
 
-RIGHT_PERCENT = {"packets": 90, "logs": 90, "both": 95}
-FALSE_PERCENT = 1
-ALARM_PERCENT = 2
-
-
-def _share(part: int, whole: int) -> str:
-    return f"{part} of {whole}" + (f" ({100 * part / whole:.1f} %)" if whole else "")
+EVERYTHING, LOGS, CAPTURES, ONE_CAPTURE = INPUTS = ("all the evidence", "the logs", "all captures", "each capture")
+RIGHT_PERCENT = 80
+"""With all the evidence."""
+WRONG_PERCENT = 1
 
 
 @dataclass
 class Figures:
-    """A healthy recording without a report counts as one that warns."""
+    """The counts of reports."""
 
-    target: int = 90
-    """The percentage of outages that must be diagnosed rightly."""
-    outages: Counter[Outcome] = field(default_factory=Counter)
-    healthy: Counter[Outcome] = field(default_factory=Counter)
-    reports: int = 0
-    false_criticals: int = 0
-    """The number of reports that have one."""
-    false_calms: int = 0
+    grades: dict[str, Counter[Grade]] = field(default_factory=lambda: {name: Counter() for name in INPUTS})
+    false_facts: int = 0
+    """The reports that have one."""
+    healthy: Counter[Grade] = field(default_factory=Counter)
 
-    def add(self, verdict: Verdict, is_healthy: bool) -> None:
-        """Counts one recording."""
-        if verdict.outcome is not Outcome.INVISIBLE:
-            (self.healthy if is_healthy else self.outages)[verdict.outcome] += 1
-        self.reports += 1
-        self.false_criticals += bool(verdict.false_criticals)
-        self.false_calms += verdict.is_falsely_calm
+    def add(self, kind: str, grade: Grade, has_false_fact: bool, is_healthy: bool) -> None:
+        """Counts one report."""
+        self.grades[kind][grade] += 1
+        self.false_facts += has_false_fact
+        self.healthy[grade] += is_healthy
 
     @property
-    def _right(self) -> int:
-        return sum(self.outages[outcome] for outcome in RIGHT)
-
-    @property
-    def _alarms(self) -> int:
-        return self.healthy.total() - self.healthy[Outcome.QUIET]
+    def _all(self) -> Counter[Grade]:
+        return sum(self.grades.values(), Counter())
 
     @property
     def meets_targets(self) -> bool:
-        """Whether enough answers are right, and few enough reports raise a false alarm."""
-        is_right = 100 * self._right >= self.target * self.outages.total()
-        is_true = 100 * self.false_criticals <= FALSE_PERCENT * self.reports and not self.false_calms
-        return is_right and is_true and 100 * self._alarms <= ALARM_PERCENT * self.healthy.total()
+        """Whether no fact is false, no healthy cluster has an alarm, few reports are wrong and enough are right."""
+        whole = self.grades[EVERYTHING]
+        is_right = 100 * whole[Grade.RIGHT] >= RIGHT_PERCENT * whole.total()
+        is_true = 100 * self._all[Grade.WRONG] <= WRONG_PERCENT * self._all.total()
+        return is_right and is_true and not self.false_facts and not self.healthy[Grade.WRONG]
 
     def __str__(self) -> str:
-        outcomes = ", ".join(f"{self.outages[outcome]} {outcome}" for outcome in Outcome if self.outages[outcome])
-        return (
-            f"    right: {_share(self._right, self.outages.total())}; the target is {self.target} %\n"
-            f"        {outcomes or 'no outages'}\n"
-            f"    one cause only: {_share(self.outages[Outcome.NAMED], self.outages.total())}\n"
-            f"    {Outcome.FENCE_AS_CAUSE}: {self.outages[Outcome.FENCE_AS_CAUSE]}\n"
-            f"    calm although a node or the service stayed down: {self.false_calms}\n"
-            f"    with a false critical finding: {_share(self.false_criticals, self.reports)}; the limit is {FALSE_PERCENT} %\n"
-            f"    healthy recordings that warn: {_share(self._alarms, self.healthy.total())}; the limit is {ALARM_PERCENT} %"
-        )
+        lines = [
+            f"{kind}: " + ", ".join(f"{counts[grade]} {grade}" for grade in Grade) + f" of {counts.total()}"
+            for kind, counts in self.grades.items()
+        ]
+        lines.append(f"wrong: {self._all[Grade.WRONG]} of {self._all.total()}; the limit is {WRONG_PERCENT} %")
+        lines.append(f"with a false fact: {self.false_facts}")
+        lines.append(f"alarms for a healthy cluster: {self.healthy[Grade.WRONG]} of {self.healthy.total()}")
+        return "\n".join(lines)
