@@ -26,6 +26,9 @@ public struct CaptureError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     public var description: String {
+        let path = path.unicodeScalars.map {
+            $0.properties.generalCategory == .control ? $0.escaped(asASCII: true) : "\($0)"
+        }.joined()
         guard let place else { return "\(path): \(reason)" }
         return "\(path): after frame \(place.framesBefore), at byte \(place.offset): \(reason)"
     }

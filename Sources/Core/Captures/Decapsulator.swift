@@ -375,20 +375,23 @@ private struct Pass {
         let start = reader.offset
         guard let header: IPv4Header = header(.ipv4) else { return }
         guard header.versionAndLength >> 4 == 4 else { return fail(.invalidVersion(header.versionAndLength >> 4)) }
+        // The length of a TCP segment that the network card is to divide may not fit in its header (BIG TCP).
+        let isOversized = header.totalLength == 0 && header.nextProtocol == IPProtocol.tcp
+        let length = isOversized ? max(packet.originalLength, packet.bytes.count) - start : Int(header.totalLength)
         result.source = IPAddress(ipv4: header.source)
         result.destination = IPAddress(ipv4: header.destination)
         result.identification = header.identification
-        guard header.length >= IPv4Header.size, header.length <= Int(header.totalLength) else {
-            return fail(.invalidLength(.ipv4, Int(header.totalLength)))
+        guard header.length >= IPv4Header.size, header.length <= length else {
+            return fail(.invalidLength(.ipv4, length))
         }
         let recorded = packet.bytes.count - start
         guard header.length <= recorded else { return fail(.truncatedHeader(.ipv4)) }
         // A packet that is shorter than its header claims is still shown.
-        if Int(header.totalLength) > recorded { fail(.invalidLength(.ipv4, Int(header.totalLength))) }
+        if length > recorded { fail(.invalidLength(.ipv4, length)) }
         // Short Ethernet frames are padded: only what the header counts belongs to the packet.
-        end = start + min(Int(header.totalLength), recorded)
+        end = start + min(length, recorded)
         reader = WireReader(packet.bytes, offset: start + header.length, byteOrder: .big)
-        let missing = start + Int(header.totalLength) - end
+        let missing = start + length - end
         if header.hasMoreFragments || header.fragmentOffset > 0 {
             fragment(
                 of: header.nextProtocol,
@@ -412,9 +415,13 @@ private struct Pass {
         result.source = IPAddress(ipv6High: header.sourceHigh, low: header.sourceLow)
         result.destination = IPAddress(ipv6High: header.destinationHigh, low: header.destinationLow)
         let recorded = reader.remaining
-        if Int(header.payloadLength) > recorded { fail(.invalidLength(.ipv6, Int(header.payloadLength))) }
-        end = reader.offset + min(Int(header.payloadLength), recorded)
-        let missing = Int(header.payloadLength) - (end - reader.offset)
+        // BIG TCP, whose jumbo option is in a hop-by-hop header if it has one.
+        let isOversized = header.payloadLength == 0 && (header.nextHeader == IPProtocol.tcp || header.nextHeader == 0)
+        let payloadLength =
+            isOversized ? max(packet.originalLength, packet.bytes.count) - reader.offset : Int(header.payloadLength)
+        if payloadLength > recorded { fail(.invalidLength(.ipv6, payloadLength)) }
+        end = reader.offset + min(payloadLength, recorded)
+        let missing = payloadLength - (end - reader.offset)
         var next = header.nextHeader
         while true {
             let start = reader.offset

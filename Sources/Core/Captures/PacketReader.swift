@@ -33,8 +33,24 @@ public final class PacketReader: PacketSource {
         } else if CaptureNumber(magic, .little).value == PcapngBlockType.sectionHeader {
             format = .pcapng(try PcapngFormat(stream))
         } else {
-            throw CaptureError(path: stream.name, reason: "it is neither pcap nor pcapng")
+            _ = try stream.hold(Self.textSample)
+            throw CaptureError(path: stream.name, reason: Self.refusal(of: stream.bytes(stream.held)))
         }
+    }
+
+    /// The beginning of a line of tcpdump's text fits in this many bytes.
+    private static let textSample = 48
+
+    /// Says what a file is that begins with `head`, if people often take it for a capture.
+    private static func refusal(of head: UnsafeRawBufferPointer) -> String {
+        let modified: [UInt8] = [0xA1, 0xB2, 0xCD, 0x34]
+        if head.starts(with: modified) || head.starts(with: modified.reversed()) {
+            return "it has the modified pcap format of old Red Hat releases; convert it with `tcpdump -r OLD -w NEW`"
+        }
+        let words = head.prefix(textSample).split(separator: UInt8(ascii: " "))
+        let isPacketLine = words.dropFirst().contains { $0.elementsEqual("IP".utf8) || $0.elementsEqual("IP6".utf8) }
+        guard isPacketLine, words[0].contains(UInt8(ascii: ":")) else { return "it is neither pcap nor pcapng" }
+        return "it is the text that tcpdump prints, which lacks the packets; capture again with `tcpdump -w FILE`"
     }
 
     public var interfaces: [CaptureInterface] { format.interfaces }

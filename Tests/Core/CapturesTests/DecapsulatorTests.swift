@@ -189,6 +189,14 @@ import WireFormat
         #expect(Self.run([frame], cutTo: 10).first?.problem == .cut(recorded: 10, original: 128))
     }
 
+    @Test func anOversizedSegmentHasNoLengthInItsHeader() {
+        let segment: [UInt8] = [0x03, 0xE8, 0x07, 0xD0, 0, 0, 0, 1, 0, 0, 0, 1, 0x50, 0x10, 0, 9, 0, 0, 0, 0] + payload
+        var (four, six) = (Self.ipv4(segment, next: 6), Self.ipv6(segment, next: 6))
+        let expected = Self.run([four, six])
+        (four[2], four[3], six[4], six[5]) = (0, 0, 0, 0)
+        #expect(Self.run([four, six]) == expected && expected.allSatisfy { $0.problem == nil })
+    }
+
     @Test func lengthsThatLie() {
         var long = Self.ipv4(Self.udp(payload))
         long[25] += 1

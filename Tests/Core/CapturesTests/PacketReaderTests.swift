@@ -26,6 +26,10 @@ import WireFormat
         }
         #expect(reason(Array("this is not a capture, it is a text".utf8)) == "it is neither pcap nor pcapng")
         #expect(reason([]) == "it is empty")
+        let printed = "10:00:13.000001 IP 10.0.0.1.5405 > 10.0.0.2.5405: UDP, length 80"
+        #expect(reason(Array(printed.utf8))?.hasPrefix("it is the text that tcpdump prints") == true)
+        #expect(reason([0x34, 0xCD, 0xB2, 0xA1, 2, 0, 4, 0])?.hasPrefix("it has the modified pcap format") == true)
+        #expect(CaptureError(path: "a\u{1B}b", reason: "c").description == "a\\u{1B}b: c")
         #expect(reason([0xD4, 0xC3]) == "it is neither pcap nor pcapng")
         #expect(reason([0xD4, 0xC3, 0xB2, 0xA1, 2, 0]) == "it ends inside its header")
         #expect(
