@@ -462,11 +462,20 @@ Part.conformance.tests("RingbridgeTesting", ["RingbridgeTesting"])
 // MARK: Outages
 
 Part.outages.module("ClusterLogs", ["CArchive", "Masking", "Unpacking", "WireFormat"])
+Part.outages.module("OutageLedger", ["ClusterLogs", "Dissection", "Masking", "Reporting", "TotemWire", "WireFormat"])
+Part.outages.module(
+    "OutageViews",
+    [
+        "Captures", "ClusterLogs", "CmanWire", "Crossing", "Dissection", "Masking", "OutageLedger", "Reporting",
+        "TotemSecurity", "TotemWire", "WireFormat",
+    ]
+)
+Part.outages.module("OutageCauses", ["OutageLedger", "Reporting"])
 Part.outages.module(
     "OutageAnalysis",
     [
-        "Captures", "ClusterLogs", "CmanWire", "Crossing", "Dissection", "Masking", "Reporting", "TotemSecurity",
-        "TotemWire", "UpgradeModel", "WireFormat",
+        "Captures", "ClusterLogs", "CmanWire", "Crossing", "Dissection", "OutageCauses", "OutageLedger", "OutageViews",
+        "Reporting", "TotemWire", "UpgradeModel", "WireFormat",
     ],
     embedsFiles: true
 )
@@ -475,8 +484,9 @@ Part.outages.tests("ClusterLogs", ["ClusterLogs", "EngineKit", "TestSupport"])
 Part.outages.tests(
     "OutageAnalysis",
     [
-        "Captures", "ClusterLogs", "Crossing", "Dissection", "Fixtures", "OutageAnalysis", "Reporting", "TestSupport",
-        "TotemSecurity", "WireFormat",
+        "Captures", "ClusterLogs", "Crossing", "Dissection", "Fixtures", "OutageAnalysis", "OutageCauses",
+        "OutageLedger",
+        "OutageViews", "Reporting", "TestSupport", "TotemSecurity", "WireFormat",
     ]
 )
 
@@ -638,7 +648,8 @@ Part.command.executable(
         "BridgeConfiguration", "BridgePreflight", "BridgeProgram", "BridgeStatusAPI", "CBuild", "CCrypto", "CLinuxNet",
         "Captures", "ClusterLogs", "ClusterServices", "CmanConversion", "CmanWire", "Compat", "Configuration",
         "Crossing", "DemoProgram", "Dissection", "EngineKit", "Fixtures", "GatewayProgram", "LinuxRuntime",
-        "MonitorProgram", "NodeProgram", "OutageAnalysis", "PacemakerPreflight", "Preflight", "PreflightKit",
+        "MonitorProgram", "NodeProgram", "OutageAnalysis", "OutageViews", "PacemakerPreflight", "Preflight",
+        "PreflightKit",
         "RecorderProgram", "Rehearsal", "RelayProgram", "RelayStatusAPI", "Reporting", "RequirementChecks",
         "StatusAPI", "StatusQueries", "TotemNode", "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver",
         "UpgradeWorkstation", "WireFormat",

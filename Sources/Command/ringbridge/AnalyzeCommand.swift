@@ -9,6 +9,7 @@ import EngineKit
 import Glibc
 import LinuxRuntime
 import OutageAnalysis
+import OutageViews
 import Reporting
 import TotemNode
 import TotemSecurity
@@ -65,7 +66,7 @@ struct AnalyzeCommand: ParsableCommand {
     @OptionGroup(title: "Log timeline")
     var timeline: TimelineOptions
 
-    @Flag(name: .customLong("explain"), help: "Print the signs and rules behind each finding.")
+    @Flag(name: .customLong("explain"), help: "Print the reasons for the place and the cause of each finding.")
     var explains = false
 
     @Flag(name: .customLong("outcome-only"), help: "Name no causes: report what stayed down, and the errors around it.")
@@ -122,19 +123,41 @@ struct AnalyzeCommand: ParsableCommand {
         let found = log.captures.filter { !named.contains(Self.canonical($0.path)) }
         let names = input.paths + found.map(\.name)
         input.files += found.map(\.path)
-        let offsets = input.clockOffsets()
+
         let hasOnlyLogs = input.paths.isEmpty && input.interfaces.isEmpty
         if log.isUndated, !hasOnlyLogs {
             throw ValidationError("the logs have no times, so they cannot be merged with a capture; analyse them alone")
         }
-        var opened = hasOnlyLogs ? nil : try input.open(offsets: offsets)
+        // A single file that is no capture is an error, and not a report.
+        if input.paths.count == 1,
+            ClockAlignment.canBeReadTwice(input.paths[0]) || access(input.paths[0], R_OK) != 0 && input.paths[0] != "-"
+        {
+            _ = try PacketReader(path: input.paths[0])
+        }
+        var files = CaptureFiles(input.paths, period: try logs.period())
+        var hosts: [HostPackets] = []
+        func openFiles() -> OpenedInput {
+            let captures = files.open()
+            hosts = captures.hosts
+            return input.opened(captures.source)
+        }
+        var opened = hasOnlyLogs ? nil : input.interfaces.isEmpty ? openFiles() : try input.open()
         defer { opened?.finish() }
-        let inputs = found.isEmpty ? opened?.source.inputs ?? [] : names
+        let groups =
+            input.interfaces.isEmpty
+            ? files.groups.map { $0.map { names[$0] } } : opened?.source.inputs.map { [$0] } ?? []
         func blankAnalysis() throws -> CaptureAnalysis {
-            var analysis = CaptureAnalysis(inputs: inputs, clockOffsets: offsets, keepsPackets: page != nil)
+            var analysis = CaptureAnalysis(
+                inputs: groups.map { $0[0] },
+                clockOffsets: files.offsets,
+                keepsPackets: page != nil
+            )
+            analysis.files = groups
             analysis.cluster = cluster
             if let bridge { analysis.describeBridge(bridge.description) }
-            analysis.recordedOn = recordedOn
+            // The option is given for each file, and the files of one host are one capture.
+            let isForFiles = input.interfaces.isEmpty && recordedOn.count == names.count
+            analysis.recordedOn = isForFiles ? files.groups.map { recordedOn[$0[0]] } : recordedOn
             analysis.usesLocalTime = usesLocalTime
             analysis.hidesContent = masksAddresses
             analysis.explains = explains
@@ -151,13 +174,21 @@ struct AnalyzeCommand: ParsableCommand {
             }
         }
         let canReadAgain = input.interfaces.isEmpty && input.paths.allSatisfy(ClockAlignment.canBeReadTwice)
-        func readAgain(for analysis: CaptureAnalysis, _ handle: (Dissection, CapturedPacket) -> Void) throws {
-            let source = try input.open(offsets: offsets).source
-            _ = Self.dissect(source, keys: keys, cluster: cluster, only: analysis.uses, handle)
+        func readAgain(into blank: CaptureAnalysis) {
+            analysis = blank
+            _ = Self.dissect(openFiles().source, keys: keys, cluster: cluster, only: blank.uses) {
+                analysis.process($0, frame: $1)
+            }
         }
+        if canReadAgain, files.undoSteps(foundBy: analysis) { readAgain(into: try blankAnalysis()) }
         if canReadAgain, case var second = try blankAnalysis(), second.setAsideFilteredInputs(of: analysis) {
-            analysis = second
-            try readAgain(for: second) { analysis.process($0, frame: $1) }
+            readAgain(into: second)
+        }
+        analysis.clockSteps = hosts.map(\.steps)
+        analysis.seams = hosts.map(\.seams)
+        // A pipe that holds no capture at all gives no report.
+        if let failure, groups.count == 1, analysis.recording.packets == 0, log.hosts.isEmpty, !canReadAgain {
+            throw failure
         }
         var damage = failure as? CaptureError
         if let copy = found.first(where: { $0.path == damage?.path }) { damage?.path = copy.name }
@@ -176,10 +207,6 @@ struct AnalyzeCommand: ParsableCommand {
             )
         }
         try timeline.check(against: analysis)
-        if canReadAgain, var chapters = ChapterPackets(analysis) {
-            try readAgain(for: analysis) { chapters.process($0, frame: $1) }
-            analysis.chapterPackets = chapters
-        }
         do { try write(analysis) } catch is StandardOutput.Closed { return }
         if let failure {
             opened?.reportOtherFailures()

@@ -75,7 +75,9 @@ struct DecodeCommand: ParsableCommand {
         }
         let bridge = try configuration.map { try CapturedBridge(contentsOf: $0) }
         let keys = try keys.load() + (bridge?.keys ?? [])
-        let offsets = output.statistics.contains(where: \.needsAlignedClocks) ? input.clockOffsets() : []
+        let offsets =
+            output.format == .sequence || output.statistics.contains(where: \.needsAlignedClocks)
+            ? input.clockOffsets() : []
         var input = try input.open(offsets: offsets)
         defer { input.finish() }
         let crossing = output.crossingOptions.map {

@@ -36,19 +36,25 @@ struct LogOptions: ParsableArguments {
 
     @Option(
         name: .customLong("log-since"),
-        help: ArgumentHelp("Ignore log lines before this time (UTC).", valueName: "time")
+        help: ArgumentHelp("Ignore log lines and packets before this time (UTC).", valueName: "time")
     )
     var since: String?
 
     @Option(
         name: .customLong("log-until"),
-        help: ArgumentHelp("Ignore log lines after this time (UTC).", valueName: "time")
+        help: ArgumentHelp("Ignore log lines and packets after this time (UTC).", valueName: "time")
     )
     var until: String?
 
     var isEmpty: Bool { logs.isEmpty }
 
     func validate() throws { _ = try reader() }
+
+    /// The times of `--log-since` and `--log-until`.
+    func period() throws -> ClosedRange<Int64> {
+        let start = try Self.time(since, of: "--log-since") ?? .min
+        return start...max(start, try Self.time(until, of: "--log-until") ?? .max)
+    }
 
     /// Reads the logs of `--log`, and those at `paths`. `configuration` is the path of the cluster's corosync.conf.
     func read(also paths: [String] = [], configuration: String? = nil) throws -> ClusterLog {

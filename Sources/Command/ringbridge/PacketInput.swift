@@ -95,6 +95,13 @@ struct PacketInput: ParsableArguments {
     /// What aligns the clocks of several files. This reads the beginning of each.
     func clockOffsets() -> [Int64?] { paths.count > 1 ? ClockAlignment.offsets(of: paths) : [] }
 
+    private var showsProgress: Bool { progress ?? (isatty(STDERR_FILENO) == 1 && isatty(STDOUT_FILENO) == 0) }
+
+    /// For a source that opens its files itself.
+    func opened(_ source: any PacketSource) -> OpenedInput {
+        OpenedInput(source: source, files: [], captures: [], progress: showsProgress ? ProgressLine() : nil)
+    }
+
     /// Opens the files or interfaces. Several files are merged; `offsets` are added to the times of each, in
     /// nanoseconds.
     func open(offsets: [Int64?] = []) throws(CaptureError) -> OpenedInput {
@@ -113,7 +120,7 @@ struct PacketInput: ParsableArguments {
             let together = try LiveCaptures(interfaces: interfaces, options: options, stop: stop)
             return OpenedInput(source: together, files: [], captures: together.captures, progress: nil)
         }
-        let isShown = progress ?? (isatty(STDERR_FILENO) == 1 && isatty(STDOUT_FILENO) == 0)
+        let isShown = showsProgress
         if paths.count == 1 {
             let reader = try PacketReader(path: paths[0])
             return OpenedInput(source: reader, files: [reader], captures: [], progress: isShown ? ProgressLine() : nil)
@@ -190,7 +197,7 @@ private struct ProgressLine {
         lastTime = now
         let known = files.compactMap(\.progress)
         isShown = true
-        guard known.count == files.count else { return StandardError.write("\r\(frame) packets") }
+        guard known.count == files.count, !files.isEmpty else { return StandardError.write("\r\(frame) packets") }
         let read = known.reduce(0) { $0 + $1.read }
         let size = max(known.reduce(0) { $0 + $1.size }, 1)
         StandardError.write("\r\(100 * read / size) %, \(frame) packets")

@@ -1,5 +1,6 @@
 import ArgumentParser
 import OutageAnalysis
+import OutageViews
 import Reporting
 
 /// The options that narrow the list of log lines in the report of `analyze`.

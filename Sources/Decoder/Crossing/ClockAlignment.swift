@@ -23,6 +23,9 @@ public enum ClockAlignment {
     /// So many packets must give the same offset, if only their payloads identify them.
     private static let fewestAgreeing = 6
 
+    /// Reads a capture from its beginning, each time that it is called; nil if that is not possible.
+    package typealias Opener = () -> (any PacketSource)?
+
     /// One file's record of a packet.
     private struct Sighting {
         var time: Int64
@@ -49,8 +52,8 @@ public enum ClockAlignment {
 
         /// Reads up to `limit` packets, and returns whether the file has more.
         @discardableResult
-        func scan(_ path: String, limit: Int, _ handle: (Digests, Sighting) -> Void) -> Bool {
-            guard canBeReadTwice(path), let reader = try? PacketReader(path: path) else { return false }
+        func scan(_ open: Opener, limit: Int, _ handle: (Digests, Sighting) -> Void) -> Bool {
+            guard let reader = open() else { return false }
             var decapsulator = Decapsulator()
             while let packet = try? reader.next() {
                 guard packet.frame <= limit else { return true }
@@ -70,18 +73,30 @@ public enum ClockAlignment {
     public static func offsets(of paths: [String]) -> [Int64?] { offsets(of: paths, beginning: beginning) }
 
     static func offsets(of paths: [String], beginning: Int) -> [Int64?] {
-        guard !paths.isEmpty else { return [] }
+        offsets(
+            of: paths.map { path in { canBeReadTwice(path) ? try? PacketReader(path: path) : nil } },
+            beginning: beginning
+        )
+    }
+
+    /// The same for captures that are not single files.
+    package static func offsets(ofCaptures captures: [Opener]) -> [Int64?] {
+        offsets(of: captures, beginning: beginning)
+    }
+
+    private static func offsets(of captures: [Opener], beginning: Int) -> [Int64?] {
+        guard !captures.isEmpty else { return [] }
         let scanner = Scanner()
-        let size = max(sampleSize.ofFile, sampleSize.total / paths.count)
+        let size = max(sampleSize.ofFile, sampleSize.total / captures.count)
         var sample: Set<UInt64> = []
         var hasMore = false
-        for path in paths {
+        for capture in captures {
             var choice = Choice(size: size)
-            if scanner.scan(path, limit: beginning, { digests, _ in choice.offer(digests) }) { hasMore = true }
+            if scanner.scan(capture, limit: beginning, { digests, _ in choice.offer(digests) }) { hasMore = true }
             for digests in choice.all { sample.formUnion([digests.payload, digests.unique ?? digests.payload]) }
         }
         func offsets(within limit: Int) -> [Int64?] {
-            Self.offsets(paths.map { sightings(of: sample, in: $0, limit: limit, scanner) })
+            Self.offsets(captures.map { sightings(of: sample, in: $0, limit: limit, scanner) })
         }
         let early = offsets(within: beginning)
         return hasMore && early.contains(nil) ? offsets(within: .max) : early
@@ -106,10 +121,11 @@ public enum ClockAlignment {
         }
     }
 
-    private static func sightings(of sample: Set<UInt64>, in path: String, limit: Int, _ scanner: Scanner) -> Sightings
+    private static func sightings(of sample: Set<UInt64>, in capture: Opener, limit: Int, _ scanner: Scanner)
+        -> Sightings
     {
         var result = Sightings()
-        scanner.scan(path, limit: limit) { digests, sighting in
+        scanner.scan(capture, limit: limit) { digests, sighting in
             if let number = digests.unique, sample.contains(number), result.unique[number] == nil {
                 result.unique[number] = sighting
             }

@@ -50,7 +50,8 @@ public struct PacketFacts: Sendable {
 
     /// Ping, pong, probe: number of the link.
     public internal(set) var link: UInt8 = 0
-    /// Ping and pong: the timestamp of the ping, which matches a pong to its ping.
+    /// Identifies a ping and its pong. From a little-endian 64-bit host, it is the asker's monotonic clock in
+    /// nanoseconds.
     public internal(set) var pingTime: UInt64 = 0
 
     /// The bytes of the message that came in other fragments.
@@ -109,8 +110,8 @@ public struct PacketFacts: Sendable {
         isComplete = true
         link = ping.link
         pingTime = withUnsafeBytes(of: ping.time) { bytes in
-            bytes.loadUnaligned(as: UInt64.self) &* 1_000_000_007
-                ^ bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self)
+            bytes.loadUnaligned(as: UInt64.self) &* 1_000_000_000
+                &+ bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self)
         }
     }
 }

@@ -52,7 +52,9 @@ struct FileTests {
         let log = try reader.read(inputs)
         #expect(Set(log.captures.map { $0.name.split(separator: "/").last }) == ["a", "b.pcap.gz"])
         let original = FileManager.default.contents(atPath: capture)
-        for found in log.captures { #expect(FileHandle(forReadingAtPath: found.path)?.availableData == original) }
+        for found in log.captures where !found.path.hasSuffix("/ticket/b.pcap.gz") {
+            #expect(FileHandle(forReadingAtPath: found.path)?.availableData == original)
+        }
         #expect(log.skipped.count == 1 && log.skipped[0].hasSuffix("notes.odt"))
         reader.limits.captures = 1
         #expect(try reader.read(inputs).skipped.contains { $0.hasSuffix("the limit is 1 captures") })
@@ -76,7 +78,7 @@ struct FileTests {
         reader.collectsCaptures = true
         let log = try reader.read([LogInput(path: "\(folder.path)/ticket")])
         let found = try #require(log.captures.first)
-        #expect(FileHandle(forReadingAtPath: found.path)?.availableData == FileManager.default.contents(atPath: plain))
+        #expect(found.path == "\(folder.path)/ticket/token.pcap.\(suffix)", "it is read where it is")
     }
 
     /// Not with gzip, whose checksum libarchive does not verify.

@@ -2,6 +2,9 @@ import Testing
 import WireFormat
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 extension ARPWatch {
     fileprivate mutating func process(_ bytes: [UInt8], time: Int64) {

@@ -6,6 +6,9 @@ import TestSupport
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// The page of `analyze --html`.
 @Suite struct AnalysisPageTests {

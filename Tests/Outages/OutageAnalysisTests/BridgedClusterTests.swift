@@ -5,6 +5,9 @@ import Testing
 import TotemSecurity
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// Tests/Captures/README.md and captures/bridge/README.md say what happened in each recording.
 @Suite struct BridgedClusterTests {

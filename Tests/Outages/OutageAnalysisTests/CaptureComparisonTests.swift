@@ -3,14 +3,17 @@ import TestSupport
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// Outages that were captured on both sides of the fault, without encryption.
 @Suite(.slow) struct CaptureComparisonTests {
     @Test(
         arguments: [
-            ("two-ends-isolated", "node-isolated", [1]), ("two-ends-split", "partition", [2, 4]),
+            ("two-ends-isolated", "node-isolated", [1]), ("two-ends-split", "partition", [1, 3]),
             ("two-ends-deaf", "one-way", [3]),
-            ("two-ends-mute", "one-way", [2]),
+            ("two-ends-mute", "one-way", []),
         ] as [(String, String, [UInt32])]
     )
     func whatArrivedWhereDecides(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {

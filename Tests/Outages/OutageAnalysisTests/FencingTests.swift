@@ -5,6 +5,9 @@ import TestSupport
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// Why a node was fenced, from the messages of Pacemaker's daemons and cman.
 @Suite struct FencingTests {

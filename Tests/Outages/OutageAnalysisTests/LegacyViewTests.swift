@@ -3,6 +3,9 @@ import TestSupport
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// The membership of kernel cman, compared with each node's own reports during the capture.
 @Suite struct LegacyViewTests {

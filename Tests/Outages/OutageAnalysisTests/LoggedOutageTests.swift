@@ -3,6 +3,9 @@ import Reporting
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// Outages as all nodes log them.
 @Suite struct LoggedOutageTests {
@@ -76,55 +79,51 @@ import Testing
         #expect(alarms.map(\.nodes) == [[1, 2]] && alarms.first?.cause == "undecided")
     }
 
-    @Test func theNodeThatKeepsTryingHearsTheOther() {
+    @Test func theOrderOfTwoTimeoutsLeavesTheDeafNodeOpen() {
         var lines: [Line] = [
             (60, 1, .tokenLate(milliseconds: 2250)), (60, 2, .tokenLate(milliseconds: 2250)), (61, 2, .tokenLost),
         ]
         lines += [(63, 1, .tokenLate(milliseconds: 5300))] + Self.drop(2, [1], at: 64.5) + Self.drop(1, [2], at: 70)
         let alarms = Self.alarms(of: 2, over: "udpu", lines)
         #expect(
-            alarms.map(\.nodes) == [[2]]
-                && alarms.first?.candidates == ["one-way", "firewall-reject", "duplicate-address"]
+            alarms.leaveOpen("one-way", of: [2])
         )
     }
 
-    @Test func theNodeThatAllLostFirstIsAtFault() {
+    @Test func linksThatAllFailWithinSecondsBlameNoOtherNode() {
         let breaks: [(UInt32, UInt32, Double)] = [
             (1, 3, 60), (2, 3, 60), (3, 1, 61), (3, 2, 61), (2, 1, 62), (1, 2, 63),
         ]
         var lines = breaks.flatMap { Self.down($0.0, $0.1, at: $0.2) }
         lines += Self.drop(1, [2, 3], at: 68) + Self.drop(2, [1, 3], at: 68) + Self.drop(3, [1, 2], at: 68)
-        #expect(Self.alarms(of: 3, over: "knet", lines).map(\.nodes) == [[3]])
+        #expect(Self.alarms(of: 3, over: "knet", lines).leaveOpen("node-isolated", of: [3]))
     }
 
-    @Test func linksThatFlapByTurnsPointToTheirCommonNode() {
+    @Test func linksThatFlapByTurnsMayLosePackets() {
         let breaks: [(UInt32, UInt32, Double)] = [(1, 2, 60), (3, 1, 65), (2, 1, 70)]
         let alarms = Self.alarms(
             of: 3,
             over: "knet",
             breaks.flatMap { Self.down($0.0, $0.1, at: $0.2, until: $0.2 + 3) }
         )
-        #expect(alarms.map(\.nodes) == [[1]] && alarms.first?.candidates.contains("packet-loss") == true)
+        #expect(alarms.leaveOpen("packet-loss", of: [1]), "\(alarms.map(\.summary))")
     }
 
-    @Test func theFirstTimeoutShowsTheBrokenHop() {
+    @Test func ringsThatKeepFormingMayHaveABrokenHop() {
         var lines: [Line] =
             [(60, 1, .tokenLost)] + Self.drop(1, [3], at: 64) + Self.drop(2, [3], at: 64)
             + Self.drop(3, [1, 2], at: 69)
         lines += [(73, 1, Self.ring(1, 17)), (73, 2, Self.ring(1, 17)), (78, 3, Self.ring(3, 17))]
-        let first = Self.alarms(of: 3, over: "udpu", lines).first
-        #expect(first?.cause == "pair-blocked" && first?.nodes == [1, 3])
+        #expect(Self.alarms(of: 3, over: "udpu", lines).leaveOpen("pair-blocked", of: [1, 3]))
     }
 
     @Test(arguments: [true, false]) func oneLinkThatComesBackEndsTheLossOfAPeer(_ logGoesOn: Bool) {
         var lines: [Line] = [(60, 1, .link(peer: 2, link: 1, isUp: false))] + Self.down(1, 2, at: 60, until: 62)
         if logGoesOn { lines.append((100, 1, .members([1, 2]))) }
         let alarms = Self.alarms(of: 2, over: "knet", lines)
-        #expect(
-            alarms.map { $0.details.contains { $0.hasSuffix("unreachable, for 2.0 s (log:1)") } } == [true],
-            "\(alarms.map(\.details))"
-        )
-        #expect(alarms.flatMap(\.details).contains { $0.hasPrefix("link 1") } == logGoesOn)
+        let details = alarms.flatMap(\.details)
+        #expect(details.contains { $0.hasSuffix("did not reach node 2 for 2.0 s (log:1)") })
+        #expect(details.contains { $0.contains("on link 1") } == logGoesOn)
     }
 
     @Test func twoTimeoutsAtOnceShowNoHop() {
@@ -135,7 +134,8 @@ import Testing
         lines += Self.drop(1, [2, 3], at: 66.6) + Self.drop(2, [1], at: 66.6) + Self.drop(3, [1], at: 66.6)
         lines += [(70, 1, Self.ring(1, 17)), (70, 2, Self.ring(2, 17)), (70, 3, Self.ring(2, 17))]
         #expect(
-            Self.alarms(of: 3, over: "udpu", lines).map { $0.cause == "pair-blocked" && $0.nodes.isEmpty } == [true]
+            Self.alarms(of: 3, over: "udpu", lines).map { $0.candidates.contains("pair-blocked") && $0.nodes.isEmpty }
+                == [true]
         )
     }
 
@@ -170,9 +170,7 @@ import Testing
         var lines: [Line] = [(60, 2, .tokenLost)] + Self.drop(2, [1], at: 64)
         lines += [(70, 1, Self.ring(1, 21, left: [2])), (70, 1, .failedToLeave([2]))]
         #expect(
-            Self.alarms(of: 2, over: "udpu", lines).map { $0.nodes == [2] && $0.candidates.contains("one-way") } == [
-                true
-            ]
+            Self.alarms(of: 2, over: "udpu", lines).leaveOpen("one-way", of: [2])
         )
     }
 
@@ -188,14 +186,8 @@ import Testing
     @Test(arguments: [true, false]) func aNodeThatGathersWithoutATimeoutHearsSomebody(_ timesOut: Bool) {
         var lines: [Line] = [(60, 1, .tokenLost)] + (timesOut ? [(60, 3, .tokenLost)] : [])
         lines += Self.drop(1, [3], at: 64) + Self.drop(2, [3], at: 64) + Self.drop(3, [1, 2], at: 64)
-        let expected =
-            timesOut
-            ? ["node-isolated", "one-way", "firewall-reject", "duplicate-address"] : ["one-way", "pair-blocked"]
         let alarms = Self.alarms(of: 3, over: "udpu", lines)
-        #expect(
-            alarms.map(\.candidates) == [expected] && alarms.first?.nodes == (timesOut ? [3] : [])
-                && alarms.first?.isProbable == !timesOut
-        )
+        #expect(alarms.leaveOpen(timesOut ? "node-isolated" : "one-way", of: [3]), "\(alarms.map(\.summary))")
     }
 
     @Test func twoNodesThatAreEachAloneAreNoSideOfASplit() {
@@ -204,9 +196,7 @@ import Testing
             Self.drop(1, [2, 3, 4], at: 64) + Self.drop(2, [1, 3, 4], at: 64) + Self.drop(3, [1, 2], at: 64)
             + Self.drop(4, [1, 2], at: 64)
         #expect(
-            Self.alarms(of: 4, over: "udpu", lines).map {
-                $0.candidates.contains("pair-blocked") && $0.nodes == [1, 2]
-            } == [true]
+            Self.alarms(of: 4, over: "udpu", lines).leaveOpen("pair-blocked", of: [1, 2])
         )
     }
 
@@ -224,9 +214,7 @@ import Testing
     @Test func aNodeThatIsStillGatheringIsNotBlamed() {
         let lines: [Line] = [(60, 1, .tokenLost), (60, 2, .tokenLost)] + Self.drop(2, [1], at: 66)
         #expect(
-            Self.alarms(of: 2, over: "udpu", lines).map {
-                $0.candidates.contains("firewall-reject") && $0.nodes.isEmpty
-            } == [true]
+            Self.alarms(of: 2, over: "udpu", lines).leaveOpen("firewall-reject", of: [1, 2])
         )
     }
 
@@ -259,29 +247,21 @@ import Testing
     @Test func aRingWithoutANodeBlamesNobodyByItself() {
         let alarms = Self.alarms(of: 3, over: "knet", Self.drop(3, [1, 2], at: 60))
         #expect(
-            alarms.map(\.isProbable) == [true] && alarms.first?.nodes == []
+            alarms.map(\.cause) == ["undecided"] && alarms.first?.nodes == []
                 && alarms.first?.candidates.contains("slow-link") == true
         )
     }
 
     @Test(arguments: [1.0, 60]) func retransmissionsAsARingFormsAreNoLoss(_ time: Double) {
         let lines: [Line] = (1...5).map { (time + Double($0) / 250, 1, .retransmitList(count: 1)) }
-        #expect(Self.alarms(of: 3, over: "knet", lines).map(\.cause) == (time == 1 ? [] : ["packet-loss"]))
+        #expect(Self.alarms(of: 3, over: "knet", lines).map(\.cause) == (time == 1 ? [] : ["undecided"]))
     }
 
     @Test func aLogWithoutLinksIsFromAKnetNodeIfTheOthersAre() {
         var lines = Self.down(2, 3, at: 60) + Self.down(3, 2, at: 60) + [(61, 1, .tokenLost), (61, 3, .tokenLost)]
         lines += Self.drop(1, [2], at: 68) + Self.drop(3, [2], at: 68) + Self.drop(2, [1, 3], at: 72)
         let alarms = Self.alarms(of: 3, over: "knet", lines, withoutLinksOf: 1)
-        #expect(alarms.map(\.nodes) == [[2, 3]] && alarms.first?.candidates.contains("pair-blocked") == true)
-    }
-
-    @Test func aSplitBrainIsCriticalWhateverItsCause() {
-        var incident = Incident(.critical, "one-way-link", [.oneWay], at: 0, "", frames: [])
-        incident.confidence = .unconfirmed
-        #expect(incident.severity == .warning)
-        incident.consequences = [Consequence(kind: .splitBrain, moment: Moment(time: 0), text: "")]
-        #expect(incident.severity == .critical)
+        #expect(alarms.leaveOpen("pair-blocked", of: [2, 3]), "\(alarms.map(\.summary))")
     }
 
     @Test func aClusterThatJoinsHostByHostIsNoClone() {

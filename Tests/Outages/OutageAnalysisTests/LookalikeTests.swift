@@ -2,6 +2,9 @@ import ClusterLogs
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// Recordings in which a consequence resembles a cause, or a ring that is out of service resembles a working one.
 @Suite struct LookalikeTests {
@@ -16,13 +19,22 @@ import Testing
 
     @Test(
         arguments: [
-            ("isolation-short-token", "node-isolated", [1]), ("pair-over-knet", "pair-blocked", [2, 3]),
+
             ("cipher-in-own-log", "config-mismatch", [2]), ("starts-nowhere-unaligned", "resource-failed", [1]),
         ] as [(String, String, [UInt32])]
     )
     func logsNameOneCause(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
         let alarms = try alarms(name, from: .logs)
         #expect(alarms.map(\.cause) == [cause] && alarms.first?.nodes == nodes, "\(alarms.map(\.summary))")
+    }
+
+    @Test(
+        arguments: [("isolation-short-token", "node-isolated", [1]), ("pair-over-knet", "pair-blocked", [2, 3])]
+            as [(String, String, [UInt32])]
+    )
+    func logsDoNotShowTheDirectionOfABreak(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
+        let alarms = try alarms(name, from: .logs)
+        #expect(alarms.leaveOpen(cause, of: nodes), "\(alarms.map(\.summary))")
     }
 
     @Test func aMessageThatBeginsWithAFunctionOfNSSIsRead() throws {
@@ -49,9 +61,9 @@ import Testing
         #expect(try alarms("firewall-short-token", from: .logs).first?.candidates.contains("firewall-reject") == true)
     }
 
-    @Test func aRecorderThatHasLeftVouchesForNoPeer() throws {
+    @Test func aRecorderThatHasLeftVouchesOnlyForAPeerThatStillSends() throws {
         let end = try MisleadingEvidenceTests.analysis("recorder-stops-first", from: .packets).report().end
-        #expect(end.nodes.map(\.state) == ["stopped", "unknown", "unknown"] && end.verdict == .bad)
+        #expect(end.nodes.map(\.state) == ["stopped", "running", "unknown"] && end.verdict == .unknown)
     }
 
     @Test func aResultThatIsLearntLateIsNoSecondFence() throws {
@@ -59,12 +71,15 @@ import Testing
     }
 
     @Test func aFreshStartAfterTheRequestShowsAFence() throws {
-        let fences = try Outline(MisleadingEvidenceTests.analysis("restart-after-request", from: .packets)).fences
+        let fences = try Diagnosis(MisleadingEvidenceTests.analysis("restart-after-request", from: .packets)).ledger
+            .fences
         #expect(fences.map { $0.reset != nil } == [true])
     }
 
-    @Test func aNodeThatWasHeardUntilItsDropWasFenced() throws {
-        #expect(try Outline(MisleadingEvidenceTests.analysis("dropped-then-reset", from: .packets)).fences.count == 1)
+    @Test func noFenceIsPresumed() throws {
+        #expect(
+            try Diagnosis(MisleadingEvidenceTests.analysis("dropped-then-reset", from: .packets)).ledger.fences.isEmpty
+        )
     }
 
     @Test(arguments: ["two-rings-at-the-end", "fence-pending", "only-pings"])

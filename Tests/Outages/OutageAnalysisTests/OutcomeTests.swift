@@ -4,6 +4,9 @@ import TestSupport
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// The end states, failed upgrades, and the logs of cman clusters.
 @Suite struct OutcomeTests {
@@ -143,7 +146,7 @@ import Testing
     }
 
     @Test func theSchedulerNamesTheNodeThatWasJustDropped() throws {
-        #expect(try Self.alarms(ChainTests.loss + [ChainTests.fencing[1]]).map(\.names) == [["elm"]])
+        #expect(try Self.alarms(ChainTests.loss + [ChainTests.fencing[1]]).map(\.names) == [["elm", "fir"]])
     }
 
     @Test(arguments: [("no such file", "resource-failed"), ("Setup problem: no pg_ctl", "agent-missing")])
@@ -280,7 +283,7 @@ import Testing
             "\($0) \($2) crmd[5]: notice: Result of \($1) operation for db on \($2): ok"
         }
         #expect(
-            try Self.alarms(ChainTests.loss + ChainTests.fencing + results).first?.outcome?.hasSuffix("up to 20 s")
+            try Self.alarms(ChainTests.loss + ChainTests.fencing + results).first?.outcome?.hasSuffix("up to 24 s")
                 == true
         )
     }

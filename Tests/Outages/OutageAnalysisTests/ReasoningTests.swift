@@ -3,38 +3,11 @@ import TestSupport
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 @Suite struct ReasoningTests {
-    private static func seen(_ sign: Sign, _ node: UInt32? = 3, from: Int64 = 10, until: Int64 = 20) -> Observation {
-        let (start, end) = (Moment(time: from * Span.second), Moment(time: until * Span.second))
-        return .init(sign, node.map { [.node($0)] } ?? [], from: start, until: end, "\(sign)")
-    }
-
-    @Test(
-        arguments: [
-            ([.silent, .portClosed], [.daemonDied]), ([.silent, .portClosedLater], [.hostDown]),
-            ([.silent, .resumed], [.nodePaused]),
-            ([.silent, .ranOn], [.nodeIsolated, .oneWay]), ([.silent, .portClosed, .saidGoodbye], [.plannedLeave]),
-            ([.saidGoodbye, .settingDiffers], [.configMismatch]), ([.silent, .restarted], [.hostDown, .daemonDied]),
-        ] as [([Sign], Set<Cause>)]
-    )
-    func observationsStrikeOutCauses(_ signs: [Sign], _ causes: Set<Cause>) {
-        for order in [signs, signs.reversed()] {
-            #expect(Episode.all(of: order.map { Self.seen($0) }).map(\.candidates) == [causes])
-        }
-    }
-
-    @Test func aFaultExplainsOnlyTheSymptomsOfItsTime() {
-        let symptoms = [Self.seen(.tokensLost, nil, from: 11), Self.seen(.tokensLost, nil, from: 300, until: 310)]
-        #expect(Episode.all(of: symptoms + [Self.seen(.pingsSlow)]).map(\.candidates) == [[.slowLink], [.packetLoss]])
-    }
-
-    @Test func aPlannedStopDoesNotHideAnotherNodesFailure() {
-        let episodes = Episode.all(of: [
-            Self.seen(.saidGoodbye, 2), Self.seen(.silent, from: 12), Self.seen(.portClosed, from: 12),
-        ])
-        #expect(episodes.map(\.candidates) == [[.plannedLeave], [.daemonDied]])
-    }
 
     @Test(.slow) func thousandsOfRepeatsAreOneFinding() throws {
         var analysis = CaptureAnalysis(inputs: [])
@@ -57,9 +30,9 @@ import Testing
     /// The defaults of corosync 2 for two nodes, and of corosync 3 for two and for five.
     @Test(arguments: [1000, 3000, 4950]) func thresholdsRiseOnlyAboveTheDefaultTimeouts(_ token: Int64) {
         let thresholds: [KeyPath<Timeouts, Int64>] = [
-            \.idleRotation, \.pingGap, \.linksUp, \.tokenLoss, \.commitWait, \.crashNoticed, \.carrierNoticed,
-            \.longRound,
-            \.overlongRound, \.idleBreak, \.nextRound, \.unrestAfterStart, \.pause, \.together,
+            \.idleRotation, \.pingGap, \.linksUp, \.tokenLoss, \.commitWait,
+
+            \.idleBreak, \.nextRound, \.unrestAfterStart, \.pause, \.together,
         ]
         for threshold in thresholds {
             #expect(

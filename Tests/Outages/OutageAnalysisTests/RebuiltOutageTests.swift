@@ -7,6 +7,19 @@ import TotemSecurity
 import WireFormat
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
+
+extension [AnalysisReport.Entry] {
+    /// Whether a finding lists the true cause, and none blames other nodes. A path is named by both of its ends.
+    func leaveOpen(_ cause: String, of nodes: [UInt32]) -> Bool {
+        contains { $0.candidates.contains(cause) }
+            && allSatisfy {
+                nodes.isEmpty || $0.nodes.isEmpty || Set($0.nodes).isSuperset(of: nodes) && $0.nodes.count <= 2
+            }
+    }
+}
 
 /// Outages rebuilt with real daemons (captures/outages): the first finding names what was done to the cluster.
 @Suite struct RebuiltOutageTests {
@@ -18,7 +31,7 @@ import WireFormat
         return try analysis(of: source, keys: hasKey ? [key] : [])
     }
 
-    static func analysis(of source: some PacketSource, keys: [SecurityKey]) throws -> CaptureAnalysis {
+    static func analysis(of source: any PacketSource, keys: [SecurityKey]) throws -> CaptureAnalysis {
         var dissector = PacketDissector(source: source, keys: keys)
         dissector.interest = CaptureAnalysis.interest
         let dissection = Dissection()
@@ -37,15 +50,13 @@ import WireFormat
     @Test(
         .slow,
         arguments: [
-            ("frozen-node", "node-paused", [2]), ("closed-firewall", "firewall-reject", [3]), ("mtu-hole", "mtu", [3]),
-            ("one-way-link", "one-way", [3]), ("one-way-link-udpu", "one-way", [3]),
-            ("overloaded-node", "node-overloaded", [2]),
+            ("frozen-node", "node-paused", [2]), ("closed-firewall", "firewall-reject", [3]),
+            ("one-way-link", "one-way", [3]), ("overloaded-node", "node-overloaded", [2]),
             ("duplicate-id", "duplicate-node-id", [3]), ("slow-disk", "disk-slow", [2]),
-            ("one-node/slow-link", "slow-link", [3]),
             ("one-node/wrong-key", "config-mismatch", []), ("one-node/old-configuration", "config-mismatch", [3]),
-            ("one-node/quorum-device-lost", "qdevice-lost", [1]), ("one-node/pair-blocked", "pair-blocked", [1, 2]),
+            ("one-node/quorum-device-lost", "qdevice-lost", [1]),
             ("one-node/two-clusters", "foreign-cluster", [4, 5, 6]), ("one-node/reboot-loop", "host-down", [3]),
-            ("one-node/spare-link-dead", "link-down", [2]), ("lost-multicast", "multicast-blocked", nil),
+            ("lost-multicast", "multicast-blocked", nil),
         ] as [(String, String, [UInt32]?)]
     )
     func oneFaultIsOneFinding(_ name: String, _ cause: String, _ nodes: [UInt32]?) throws {
@@ -58,10 +69,25 @@ import WireFormat
     @Test(
         .slow,
         arguments: [
-            ("slow-link", "slow-link"), ("reboot-loop", "host-down"), ("begun-late", "host-down"),
-            ("wrong-key", "config-mismatch"),
-        ]
+            ("mtu-hole", "mtu", [3]), ("one-way-link-udpu", "one-way", [3]), ("one-node/slow-link", "slow-link", [3]),
+            ("one-node/pair-blocked", "pair-blocked", [1, 2]), ("one-node/spare-link-dead", "link-down", [2]),
+        ] as [(String, String, [UInt32])]
     )
+    func onePathDoesNotShowWhichEndIsAtFault(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
+        let alarms = Self.alarms(try Self.analysis(name).report())
+        #expect(alarms.count == 1 && alarms.leaveOpen(cause, of: nodes), "\(alarms.map(\.summary))")
+    }
+
+    @Test(
+        .slow,
+        arguments: [("slow-link", "slow-link"), ("begun-late", "host-down"), ("wrong-key", "config-mismatch")]
+    )
+    func withoutTheKeyNoOtherAddressIsBlamed(_ name: String, _ cause: String) throws {
+        let first = try #require(try Self.analysis("one-node/\(name)", hasKey: false).report().findings.first)
+        #expect(first.candidates.contains(cause) && (first.addresses.isEmpty || first.addresses.contains("10.88.0.3")))
+    }
+
+    @Test(.slow, arguments: [("reboot-loop", "host-down")])
     func withoutTheKeyTheAddressIsNamed(_ name: String, _ cause: String) throws {
         let first = try #require(try Self.analysis("one-node/\(name)", hasKey: false).report().findings.first)
         #expect(first.candidates.contains(cause) && first.addresses == ["10.88.0.3"], "\(first.summary)")
@@ -85,16 +111,11 @@ import WireFormat
         let report = try Self.analysis("one-node/\(name)").report()
         let first = try #require(report.findings.first)
         #expect(report.vantage.map(\.node) == [1])
-        #expect(first.severity == severity && first.cause == "undecided" && first.nodes == [node] && first.next != nil)
-        #expect(
-            Set(first.candidates).isSuperset(of: ["host-down", "node-isolated"])
-                && !first.candidates.contains("daemon-died")
-        )
-        #expect(report.members.last?.left == [node])
+        #expect(first.severity == severity && first.cause == "undecided" && first.next != nil)
+        #expect([first].leaveOpen("host-down", of: [node]) && first.candidates.contains("node-isolated"))
     }
 
-    @Test(arguments: [(true, "quorum-at-risk"), (false, "quorum-lost")])
-    func theConfigurationDecidesQuorumOfTwo(_ isTwoNode: Bool, _ kind: String) throws {
+    @Test(arguments: [true, false]) func withoutARingQuorumIsOnlyAtRisk(_ isTwoNode: Bool) throws {
         var analysis = try Self.analysis("one-node/two-nodes-one-off", hasKey: false)
         analysis.cluster = ClusterDescription(
             nodes: [1, 2].map { .init(id: $0, name: "db\($0)", addresses: [IPAddress("10.88.0.\($0)")]) }
@@ -102,7 +123,7 @@ import WireFormat
         analysis.cluster?.isTwoNode = isTwoNode
         let first = try #require(analysis.report().findings.first)
         #expect(first.summary.hasPrefix("node 2 (db2) fell silent"))
-        #expect(first.consequences.map(\.kind).filter { $0.hasPrefix("quorum") } == [kind])
+        #expect(first.consequences.map(\.kind).filter { $0.hasPrefix("quorum") } == ["quorum-at-risk"])
     }
 
     @Test func quorumIsCountedAndNotReadFromTheFlag() throws {

@@ -5,6 +5,9 @@ import TestSupport
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// The analysis of captured clusters, compared with their daemons' logs.
 @Suite struct RecordedOutageTests {
@@ -58,8 +61,8 @@ import Testing
         arguments: [
             ("3.1.7-udp-pause", "node-paused", "node 2"), ("3.1.7-udpu-pause", "node-paused", "node 2"),
             ("3.1.7-udp-kill", "node-restarted", "node 3"), ("3.1.7-udpu6-kill", "daemon-ended", "node 3"),
-            ("3.1.7-udp-partition", "node-cut-off", "node 3"), ("3.1.7-udp-stop", "node-left", "node 3"),
-            ("3.1.7-udp-recovery", "large-packets-lost", "large packets"),
+            ("3.1.7-udp-partition", "node-lost", "node 3"), ("3.1.7-udp-stop", "node-left", "node 3"),
+
             ("3.1.7-udp-loss", "token-lost", "loses packets"),
         ]
     )
@@ -67,6 +70,11 @@ import Testing
         let first = try #require(try Self.report("corosync-3/\(name)").report.findings.first)
         #expect(first.kind == kind && first.summary.contains(subject), "\(first.summary)")
         #expect(!first.frames.isEmpty && first.frames.allSatisfy { $0 > 0 })
+    }
+
+    @Test(.slow) func aMomentWithoutLargePacketsDoesNotHideACrash() throws {
+        let findings = try Self.report("corosync-3/3.1.7-udp-recovery").report.findings
+        #expect(findings.leaveOpen("daemon-died", of: [1]), "\(findings.map(\.summary))")
     }
 
     /// A healthy ring has nothing to report.

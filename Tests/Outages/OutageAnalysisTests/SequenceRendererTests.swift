@@ -4,6 +4,9 @@ import TestSupport
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// `decode -T sequence`.
 @Suite struct SequenceRendererTests {

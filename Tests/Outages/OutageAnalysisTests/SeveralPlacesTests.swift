@@ -7,6 +7,9 @@ import WireFormat
 
 @testable import Crossing
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// The same traffic recorded by two hosts whose clocks differ.
 @Suite struct SeveralPlacesTests {

@@ -7,6 +7,9 @@ import Testing
 import TotemSecurity
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// One outage, as several hosts recorded it or as only a part of the evidence shows it. `lab.degraded.laws` draws many
 /// more such views.
@@ -39,10 +42,11 @@ import TotemSecurity
     }
 
     @Test(arguments: [[1], [2], [3], [1, 2], [3, 2], [1, 3], [2, 3, 1]])
-    func everySetOfCapturesNamesTheSlowNode(_ nodes: [Int]) throws {
+    func twoCapturesNameTheSlowNode(_ nodes: [Int]) throws {
         let report = try Self.analysis(Self.paths("slow-link", nodes)).report()
         let alarms = RebuiltOutageTests.alarms(report)
-        #expect(alarms.map(\.summary) == ["the network to and from node 2 is slow on link 0"])
+        // One capture does not show that the third path is fast, or that the node's other path is slow too.
+        #expect(alarms.map { "\($0.cause) \($0.nodes) \($0.links)" } == ["slow-link \(nodes.count > 1 ? [2] : []) [0]"])
         for link in report.links {
             let isSlow = link.from == 2 || link.to == "2"
             let expected: ClosedRange<Double> = isSlow ? 0.08...0.09 : 0...0.002

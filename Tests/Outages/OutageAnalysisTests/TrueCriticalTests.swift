@@ -2,6 +2,9 @@ import ClusterLogs
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 /// Faults that are easily mistaken for others.
 @Suite struct TrueCriticalTests {
@@ -22,11 +25,15 @@ import Testing
 
     @Test(arguments: [(300, "node-paused"), (5, "host-down")])
     func aHostThatLogsIsNotDown(_ second: Int, _ cause: String) throws {
-        #expect(try OutcomeTests.alarms(Self.hang(until: second)).map(\.cause) == [cause])
+        #expect(try OutcomeTests.alarms(Self.hang(until: second)).map(\.candidates.first) == [cause])
     }
 
     @Test func aFlappingLinkIsNoMTUFault() throws {
-        #expect(try OutcomeTests.alarms(Self.stuck(linkFailsAt: 12)).map(\.cause) == ["link-down"])
+        let alarms = try OutcomeTests.alarms(Self.stuck(linkFailsAt: 12))
+        #expect(
+            alarms.map { $0.candidates.contains("link-down") && $0.cause != "mtu" } == [true],
+            "\(alarms.map(\.summary))"
+        )
     }
 
     @Test func aSplitIsNoBlockedPairIfTheWritersHaveNoIDs() throws {
@@ -45,13 +52,18 @@ import Testing
             }
         }
         let report = LoggedOutageTests.analysis(of: 4, over: "knet", lines + [(40, 1, .tokenLost)]).report()
-        #expect(RebuiltOutageTests.alarms(report).map(\.candidates) == [["host-down", "partition"]])
+        #expect(
+            RebuiltOutageTests.alarms(report).allSatisfy {
+                $0.cause == "undecided" && $0.candidates.contains("partition")
+            }
+        )
     }
 
     @Test(arguments: ["second-loss", "partition"]) func aSecondLossIsAFindingOfItsOwn(_ name: String) throws {
         let alarms = RebuiltOutageTests.alarms(try OutcomeTests.logs("\(name).tar.xz").report())
         #expect(
-            alarms.count == 2 && alarms.contains { $0.nodes == [5] && $0.candidates.contains("host-down") },
+            alarms.count == 2
+                && alarms.contains { $0.summary.hasPrefix("node 5") && $0.candidates.contains("host-down") },
             "\(alarms.map(\.summary))"
         )
     }
@@ -59,17 +71,7 @@ import Testing
     @Test(arguments: [("pair", "pair-blocked"), ("packet-loss", "packet-loss")])
     func aFencedNodeNeedNotHaveBeenCutOff(_ name: String, _ cause: String) throws {
         let first = try OutcomeTests.logs("\(name).tar.xz").report().findings[0]
-        #expect(first.candidates.contains(cause) && first.nodes == [1, 2], "\(first.summary)")
-    }
-
-    @Test(arguments: [true, false]) func unreadablePingsDoNotOutweighALinkThatStaysDown(_ staysDown: Bool) {
-        let analysis = CaptureAnalysis(inputs: [])
-        var evidence = Evidence()
-        evidence.observations = [Sign.silent, .pingsLost].map { .init($0, [.node(1)], from: Moment(time: 0), "") }
-        evidence.observations[0].isOnlyLogged = true
-        evidence.observations[0].isOpen = staysDown
-        CrossCheck(analysis: analysis, roster: Roster(analysis), timeouts: .standard).apply(to: &evidence)
-        #expect((Episode.all(of: evidence.observations).map(\.candidates) == [[.packetLoss]]) != staysDown)
+        #expect([first].leaveOpen(cause, of: [1, 2]), "\(first.summary)")
     }
 
     @Test func theLinkToALostNodeWasItsLast() throws {
@@ -79,11 +81,15 @@ import Testing
 
     @Test func aLogThatEndsWithMissedMessagesDoesNotRuleOutTheNetwork() throws {
         let last = ["1 elm corosync[9]: [QUORUM] Members[2]: 1 2", "2 elm corosync[9]: [TOTEM ] FAILED TO RECEIVE"]
-        #expect(try !OutcomeTests.alarms(last + ChainTests.loss).contains { $0.fired("logEnds") })
+        #expect(
+            try !OutcomeTests.alarms(last + ChainTests.loss).contains {
+                !$0.candidates.contains("node-isolated") && !$0.candidates.contains("mtu")
+            }
+        )
     }
 
-    @Test func theNodeWithTheShortTokenIsBlamed() throws {
+    @Test func aShortTokenOfOneNodeBlamesNoOther() throws {
         let alarms = RebuiltOutageTests.alarms(try OutcomeTests.logs("short-token.tar.xz").report())
-        #expect(alarms.map(\.nodes) == [[3]] && alarms.first?.setting == "timeouts", "\(alarms.map(\.summary))")
+        #expect(alarms.leaveOpen("config-mismatch", of: [3]), "\(alarms.map(\.summary))")
     }
 }

@@ -1,6 +1,9 @@
 import Testing
 
 @testable import OutageAnalysis
+@testable import OutageCauses
+@testable import OutageLedger
+@testable import OutageViews
 
 @Suite struct WordingTests {
     @Test(

@@ -74,6 +74,7 @@ class Facts:
             noticed = [each for each in broken if each[1] - each[0] > truth.detection / 2]
             return all(_overlap(period, each) <= SLACK for each in noticed)
         reasons = [each.period for each in both] + self._absences(source) + self._absences(target)
+        reasons += history.expulsions(truth, source) + history.expulsions(truth, target)
         # A link is given up late, and it returns only after ARP and some pongs.
         return _is_covered(period, [(begin - SLACK, end + truth.detection + SLACK) for begin, end in reasons])
 
@@ -153,6 +154,9 @@ class Facts:
 
 
 def false_facts(report: Record, truth: Truth) -> list[str]:
-    """Without a capture, a report may be on the clock of any log."""
-    clocks = [0.0] if report["files"] else truth.log_clocks
-    return min((Facts(report, truth, ahead).false() for ahead in clocks), key=len)
+    """A statement may be on the clock of any log, unless the report has compared the logs with a capture."""
+    remarks = [text for finding in report["findings"] for text in finding["details"]]
+    is_compared = report["files"] and not any("their clocks were not compared" in text for text in remarks)
+    clocks = [0.0] if is_compared else truth.log_clocks
+    first, *others = (Facts(report, truth, ahead).false() for ahead in clocks)
+    return [statement for statement in first if all(statement in each for each in others)]

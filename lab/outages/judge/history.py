@@ -45,6 +45,17 @@ def freezes(truth: Truth, node: int) -> list[Interval]:
     return [(time, _next(ends, time)) for time in truth.times("freeze", node)]
 
 
+def expulsions(truth: Truth, node: int) -> list[Interval]:
+    """Kernel cman leaves the cluster when it hears that another member has dropped it, and logs nothing then."""
+    met: set[int] = set()
+    for time, host, members in rings(truth) if truth.is_cman else ():
+        if node in members:
+            met.add(host)
+        elif host in met:
+            return [(time, _next(truth.times("start", node), time))]
+    return []
+
+
 def _blocks(fault: Fault, source: int, target: int) -> bool:
     """Whether a cut or a firewall stops this direction."""
     victims = set(fault.victims)

@@ -18,6 +18,9 @@ public final class FoundCapture: Sendable {
         signatures.contains { head.starts(with: $0) || head.starts(with: $0.reversed()) } && head.prefix(16).contains(0)
     }
 
+    /// The bytes of a file system that are left to other programs: a tenth, and at most a GiB.
+    static func reserve(of size: UInt64) -> UInt64 { min(size / 10, 1 << 30) }
+
     /// A file that can be read in place.
     init(path: String) {
         name = path
@@ -39,6 +42,12 @@ public final class FoundCapture: Sendable {
         path = "/proc/self/fd/\(file)"
         descriptor = file
         while case var block = try stream.nextBlock(), !block.isEmpty {
+            var space = statvfs()
+            if fstatvfs(file, &space) == 0, case let free = UInt64(space.f_bavail) * UInt64(space.f_frsize),
+                free < UInt64(block.count) + Self.reserve(of: UInt64(space.f_blocks) * UInt64(space.f_frsize))
+            {
+                throw LogError("unpacking it would fill \(directory); set TMPDIR, or unpack the archive elsewhere")
+            }
             while !block.isEmpty {
                 let count = write(file, block.baseAddress, block.count)
                 guard count >= 0 || errno == EINTR else { throw failure() }

@@ -126,13 +126,21 @@ final class LogCollector {
 
     private func read(_ stream: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool, layers: Int = 0) {
         do {
-            try unpack(stream, at: place, modified: modified, isNamed: isNamed, layers: layers)
+            try unpack(stream, at: place, modified: modified, isNamed: isNamed, layers: layers, isInPlace: layers == 0)
         } catch {
             remarks.skip("\(place.name) was not read to its end: \(error)")
         }
     }
 
-    private func unpack(_ stream: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool, layers: Int)
+    /// `isInPlace` is whether `place` is a file that the reader of captures can open, compressed or not.
+    private func unpack(
+        _ stream: ByteStream,
+        at place: FilePlace,
+        modified: Int,
+        isNamed: Bool,
+        layers: Int,
+        isInPlace: Bool
+    )
         throws(LogError)
     {
         let head = try stream.peek(Unpacker.Layer.headSize)
@@ -141,7 +149,7 @@ final class LogCollector {
                 return remarks.skip("\(place.name) was not read: the limit is \(limits.captures) captures")
             }
             return captures.append(
-                layers == 0 ? FoundCapture(path: place.name) : try FoundCapture(name: place.name, copying: stream)
+                isInPlace ? FoundCapture(path: place.name) : try FoundCapture(name: place.name, copying: stream)
             )
         }
         guard let layer = Unpacker.Layer(head: head) else {
@@ -158,7 +166,14 @@ final class LogCollector {
         let unpacker = try Unpacker(layer, of: stream)
         while let member = try unpacker.next(onRead: countUnpacked) {
             if layer == .compression, let contents = member.contents {
-                return try unpack(contents, at: place, modified: modified, isNamed: isNamed, layers: layers + 1)
+                return try unpack(
+                    contents,
+                    at: place,
+                    modified: modified,
+                    isNamed: isNamed,
+                    layers: layers + 1,
+                    isInPlace: layers == 0
+                )
             }
             let path = String(decoding: member.path.utf8.suffix(Int(PATH_MAX)), as: UTF8.self)
             let inner = FilePlace("\(place.name):\(path)", label: place.label)

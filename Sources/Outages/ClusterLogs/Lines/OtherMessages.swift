@@ -56,6 +56,7 @@ extension MessageRule {
         MessageRule("corosync.service: {}ain process exited, code={}, status={}") {
             $0[1] == "exited" ? .exited(status: $0.amount(2)) : .crashed
         },
+        MessageRule("corosync.service: Failed with result 'exit-code'", .exited(status: nil)),
         MessageRule("Stopping corosync.service", .stopping),
         MessageRule("Stopping Corosync Cluster Engine", .stopping),
         MessageRule("pacemaker.service: {}ain process exited, code={}, status={}") {
@@ -88,8 +89,16 @@ extension MessageRule {
         },
         MessageRule("{}corosync[{}]: segfault at", .crashed),
         MessageRule("{}]: segfault at") { pacemakerDaemon(inKernelLine: $0[0]).map { .pacemaker(.daemonDied($0)) } },
+        // The wordings of drivers/net in Linux 6.1. A bond that loses one of its interfaces goes on.
         MessageRule("{}Link is Down", .interfaceDown),
+        MessageRule("{}Link is down", .interfaceDown),
+        MessageRule("{}Link is DOWN", .interfaceDown),
+        MessageRule("{}: link is down", .interfaceDown),
         MessageRule("{}: Link down", .interfaceDown),
+        MessageRule("{}: Link Down", .interfaceDown),
+        MessageRule("{}: Link DOWN", .interfaceDown),
+        MessageRule("{}: link down", .interfaceDown),
+        MessageRule("{}now running without any active interface", .interfaceDown),
         MessageRule("{}task {}:{} blocked for more than") { .trouble(.hungTask(process: $0[1])) },
         MessageRule("{}I/O error", .trouble(.storageError)),
         MessageRule("{}Remounting filesystem read-only", .trouble(.storageError)),

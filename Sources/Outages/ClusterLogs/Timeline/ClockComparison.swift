@@ -152,7 +152,8 @@ extension ClusterLog {
         return drift + (overlaps && abs(zone) <= Timestamp.widestZone ? zone : 0)
     }
 
-    private mutating func move(by ahead: Int64, _ reason: String) {
+    /// Sets all times back by `ahead`, unless that is within the precision of the logs.
+    package mutating func move(by ahead: Int64, _ reason: String) {
         guard abs(ahead) >= ClockComparison.tolerance(isCoarse: events.contains { $0.time % Timestamp.second == 0 })
         else { return }
         for index in events.indices { events[index].time = Timestamp.clamped(events[index].time - ahead) }

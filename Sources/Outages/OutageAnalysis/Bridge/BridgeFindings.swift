@@ -1,6 +1,9 @@
 import Captures
 import Crossing
 import Dissection
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// The findings and end states of a bridged cluster. They replace those about rings and members, whose rules would take
@@ -8,6 +11,8 @@ import Reporting
 struct BridgeFindings {
     let history: BridgeHistory
     let wording: Wording
+    /// That of the legacy member with the most frequent HELLOs.
+    let helloInterval: Int64?
 
     /// The bridge needs a moment to pass on a node's join or departure.
     private static let settling = 3 * Span.second
@@ -202,6 +207,11 @@ struct BridgeFindings {
             [.handedOver, .resumed].contains(outage.kind) && outage.members.allSatisfy { $0.side == .ring }
         let (causes, summary): ([Cause], String) =
             switch outage.kind {
+            case .silent where isDroppedEarly(outage):
+                (
+                    [.configMismatch, .bridgeDied],
+                    "the members send HELLO every \(Wording.duration(helloInterval ?? 0)), and dropped the proxies before a HELLO of the default timers was due"
+                )
             case .silent:
                 ([.bridgeDied], "the bridge died, or its host lost the network: all proxies fell silent at once")
             case .restarted:
@@ -240,8 +250,18 @@ struct BridgeFindings {
         return incident
     }
 
+    private func isDroppedEarly(_ outage: BridgeHistory.Outage) -> Bool {
+        helloInterval ?? .max < PresenceWatch.silence
+            && outage.members.allSatisfy {
+                $0.side == .legacy && Moment($0.end?.mark).time - Moment($0.lastHeard).time < PresenceWatch.rollCall
+            }
+    }
+
     /// Nil unless the capture contradicts the usual advice for the cause.
     private func advice(for outage: BridgeHistory.Outage) -> String? {
+        if outage.kind == .silent, isDroppedEarly(outage) {
+            return "give the bridge the cluster's timers in `legacy.timers`, and read its log for that time"
+        }
         if outage.ignored != nil { return "read the bridge's log for that time, and report this with the capture" }
         guard outage.kind == .stopped, history.hasBridge(after: outage) else { return nil }
         return "the bridge ran afterwards; if this was not intended, read its log for that time"

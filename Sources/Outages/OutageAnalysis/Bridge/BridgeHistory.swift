@@ -1,4 +1,6 @@
 import Crossing
+import OutageLedger
+import OutageViews
 
 /// Tells the failures of nodes from those of the bridge. A native member speaks for its node, and a proxy only for the
 /// bridge, unless its node has left first.

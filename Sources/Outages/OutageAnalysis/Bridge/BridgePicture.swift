@@ -1,4 +1,7 @@
 import Crossing
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// Draws the legacy side above the bridge and the ring below it, over time. A message is an arrow from its sender to

@@ -1,5 +1,7 @@
 import Crossing
 import Dissection
+import OutageLedger
+import OutageViews
 import Reporting
 
 extension AnalysisReport {

@@ -1,4 +1,6 @@
 import ClusterLogs
+import OutageCauses
+import OutageLedger
 import Reporting
 
 /// Names the cause of a line, a failure, a fence or an outage. In each table, the first row that holds decides.
@@ -73,7 +75,7 @@ enum ChainRules {
         .init(
             "fencedAfterLeaving",
             .warning,
-            Cause.allCases.filter(Sign.silent.meaning.suggests.contains),
+            Cause.allCases.filter(Cause.silence.contains),
             "{fate} because it had left the ring, and the input does not show why",
             advice: "add corosync's log and the whole journal of every node"
         ) { $0.reason == .nodeLost },
@@ -166,35 +168,21 @@ extension Fence {
     fileprivate var isUnrequested: Bool { reason == nil && request == nil }
 
     /// Why it belongs to its incident, which is an earlier one if it `hasOwner`.
-    func links(hasOwner: Bool, isOfRing: Bool) -> [Rule] {
+    func ties(hasOwner: Bool, isOfRing: Bool) -> [Fault.Reason] {
         let followsLoss = if case .resourceFailed = reason { false } else { hasOwner }
-        return [
-            .link(
-                .fenceEndsTheEvidence,
-                when: isOfRing && reset != nil && !isPresumed,
+        let ties: [(name: String, holds: Bool, text: String)] = [
+            (
+                "fenceEndsTheEvidence", isOfRing && reset != nil,
                 "the silence and the boot of a fenced node follow from the fencing, so only what came before it counts"
             ),
-            .link(
-                .restartMayBeFencing,
-                when: isOfRing && isPresumed,
-                "the host was reset after the ring had dropped it, as fencing does, so only what came before counts"
-            ),
-            .link(.fenceFollowsTheLoss, when: followsLoss, "the node was lost before Pacemaker fenced it"),
-            .link(
-                .schedulerGaveTheReason,
-                when: decision != nil && !followsLoss,
-                "Pacemaker logged why it fenced the node"
-            ),
-            .link(
-                .clientAskedForTheFence,
-                when: !hasOwner && decision == nil && client != nil,
+            ("fenceFollowsTheLoss", followsLoss, "the node was lost before Pacemaker fenced it"),
+            ("schedulerGaveTheReason", decision != nil && !followsLoss, "Pacemaker logged why it fenced the node"),
+            (
+                "clientAskedForTheFence", !hasOwner && decision == nil && client != nil,
                 "the node was a member, and the request did not come from Pacemaker's controller"
             ),
-            .link(
-                .requestsCrossed,
-                when: rival != nil,
-                "each node asked for the fencing of the other, and both were reset"
-            ),
+            ("requestsCrossed", rival != nil, "each node asked for the fencing of the other, and both were reset"),
         ]
+        return ties.filter(\.holds).map { Fault.Reason($0.name, $0.text) }
     }
 }

@@ -1,4 +1,7 @@
 import ClusterLogs
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// Attaches failures, fences and outages to the incident that caused them, or starts a new incident. `ChainRules` has
@@ -23,8 +26,8 @@ struct Chains {
     private static let longestOperation = 3600 * Span.second
     /// The number of recent incidents that are considered.
     private static let lookback = 32
-    private static let duringRecovery = Rule.link(
-        .failureDuringRecovery,
+    private static let duringRecovery = Fault.Reason(
+        "failureDuringRecovery",
         "the failure came while the cluster was recovering from this fault"
     )
 
@@ -60,7 +63,7 @@ struct Chains {
             }
         }
         // By another clock, the request can precede the decision, and the failure that led to it.
-        links += fences.map { (min($0.decision?.event.time ?? $0.begin, $0.begin + Episode.slack), .fence($0)) }
+        links += fences.map { (min($0.decision?.event.time ?? $0.begin, $0.begin + ClockTime.slack), .fence($0)) }
         for (_, link) in links.sorted(by: { $0.time < $1.time }) {
             switch link {
             case .cause(let cause): linkCause(cause)
@@ -78,7 +81,7 @@ struct Chains {
 
     /// The incidents that have begun by `time`, the latest first.
     private func recent(at time: Int64) -> [Int] {
-        let limit = time + Episode.slack
+        let limit = time + ClockTime.slack
         var low = 0
         var high = ringFaults
         while low < high {
@@ -110,11 +113,9 @@ struct Chains {
         return incidents.count - 1
     }
 
-    private mutating func add(_ steps: [Consequence], to index: Int, by rules: [Rule] = []) {
+    private mutating func add(_ steps: [Consequence], to index: Int, by ties: [Fault.Reason] = []) {
         incidents[index].add(steps)
-        for rule in rules where rule.holds && !incidents[index].rules.contains(rule) {
-            incidents[index].rules.append(rule)
-        }
+        incidents[index].ties += ties.filter { !incidents[index].ties.contains($0) }
     }
 
     // MARK: Triggers
@@ -234,10 +235,10 @@ struct Chains {
         // A request without any effect, such as that of a node which was fenced first, is not an incident.
         let hasOutcome = fence.reset != nil || fence.failure != nil
         let hasOrigin = fence.decision != nil || fence.client != nil
-        let isIncident = (hasOutcome || hasOrigin) && !fence.isPresumed
+        let isIncident = hasOutcome || hasOrigin
         guard owner != nil || isIncident, let cause = ChainRules.fences.row(for: fence) else { return }
         let index = owner ?? begin(writer.incident(of: fence, cause))
-        add(writer.steps(of: fence), to: index, by: fence.links(hasOwner: owner != nil, isOfRing: index < ringFaults))
+        add(writer.steps(of: fence), to: index, by: fence.ties(hasOwner: owner != nil, isOfRing: index < ringFaults))
         if case .resourceFailed = fence.decision?.reason, incidents[index].resource != nil,
             let culprit = failedStops[fence.target] ?? latestFailures[fence.target], culprit.index == index,
             let blamed = incident(of: culprit.failure, fence: fence)
@@ -311,7 +312,7 @@ struct Chains {
         }
         let fence = latestFence(of: outage.host, at: time + Self.nextStep).flatMap { fence, index in
             // A cause precedes its effect.
-            let followsLoss = !fence.wasMember && incidents[index].time <= time + Episode.slack
+            let followsLoss = !fence.wasMember && incidents[index].time <= time + ClockTime.slack
             return time <= fence.last + Self.nextStep && (outage.beginning == .nodeLost || followsLoss) ? index : nil
         }
         let own = recovery(at: time) { $0.involved.contains(outage.host) }
@@ -336,7 +337,7 @@ struct Chains {
         let host = roster[event]
         func following(within span: Int64, where fits: (Incident) -> Bool) -> Int? {
             recent(at: event.time + span).last {
-                event.time <= incidents[$0].lastStep + Episode.slack && fits(incidents[$0])
+                event.time <= incidents[$0].lastStep + ClockTime.slack && fits(incidents[$0])
             }
         }
         switch event.kind {
@@ -345,7 +346,7 @@ struct Chains {
             if event.kind != .trouble(.highLoad),
                 let index = following(within: timeouts.recovery, where: { $0.rank == 0 && $0.involved.contains(host) })
             {
-                let link = Rule.link(.hostTroubleCameFirst, "the host reported trouble shortly before")
+                let link = Fault.Reason("hostTroubleCameFirst", "the host reported trouble shortly before")
                 add([writer.quote(event, as: .hostTrouble)], to: index, by: [link])
             } else if let incident = incident(ofLine: line, ChainRules.circumstances) {
                 begin(incident)
@@ -358,7 +359,7 @@ struct Chains {
             guard
                 let index = following(
                     within: Self.nextStep,
-                    where: { $0.resource != nil && $0.time >= event.time - Episode.slack }
+                    where: { $0.resource != nil && $0.time >= event.time - ClockTime.slack }
                 )
             else { return }
             add([writer.quote(event, as: .administration)], to: index)

@@ -1,4 +1,7 @@
 import ClusterLogs
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// A line among its neighbours.
@@ -6,8 +9,6 @@ struct LineFacts {
     let events: [LogEvent]
     let index: Int
 
-    /// A healthy cluster holds fewer elections than this in a minute.
-    static let electionLoop = 15
     private static let nearby = 60 * Span.second
     /// The fence agents of clouds can take this long to confirm a reboot.
     private static let slowestFence = 900 * Span.second
@@ -106,18 +107,12 @@ struct LineFacts {
     }
 }
 
-extension LogEvent {
-    var isElectionLoop: Bool { kind == .pacemaker(.election) && count >= LineFacts.electionLoop }
-}
-
 extension ChainRules {
-    /// COROSYNC_DONE_LOGCONFIGREAD, _MAINCONFIGREAD and _SERVICE_ENGINE_INIT of exec/util.h, and the parser's own line.
-    static let rejections: [LogEvent.Kind] = [7, 8, 20].map { .exited(status: $0) } + [.configRejected]
 
     /// Lines that state a cause. Each replaces a vaguer diagnosis of its host at that time.
     static let causes: [ChainRule<LineFacts>] = [
         .init("configRejected", .warning, [.configRejected], "corosync could not start on {node}: {line}") {
-            rejections.contains($0.kind)
+            $0.kind.isRejection
         },
         .init(
             "corosyncOutOfMemory",

@@ -1,4 +1,6 @@
 import ClusterLogs
+import OutageLedger
+import OutageViews
 
 /// Follows each resource through Pacemaker's lines: where it ran, where it failed, and when it was down.
 struct ResourceHistory {
@@ -367,7 +369,7 @@ struct ResourceHistory {
         // The clocks of two nodes can put a start before the stop or the loss that made way for it.
         let elsewhere = runs.suffix(Incident.listLimit).last {
             $0.resource == resource && $0.until == nil && $0.host != host
-                && event.time - ($0.from ?? 0) <= Episode.slack
+                && event.time - ($0.from ?? 0) <= ClockTime.slack
         }
         if let run = elsewhere ?? latestRuns[resource].map({ runs[$0] }), let start = run.start, run.until == nil,
             run.host != host,

@@ -1,4 +1,7 @@
 import ClusterLogs
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// Words failures, fences and outages, both as steps of a chain and as separate incidents. A `ChainRule` has the cause.
@@ -63,7 +66,7 @@ struct ChainWriter {
             advice: rule.advice ?? wording.advice(rule.causes[0])
         )
         incident.confidence = rule.confidence
-        incident.reasons = [AnalysisReport.Reason(rule: rule.name, reason: summary)]
+        incident.reasons = [Fault.Reason(rule.name, summary)]
         return incident
     }
 
@@ -236,7 +239,7 @@ struct ChainWriter {
                     text
                 )
             )
-        } else if fence.reset != nil, fence.success == nil, fence.watchdog == nil, !fence.isPresumed {
+        } else if fence.reset != nil, fence.success == nil, fence.watchdog == nil {
             add(
                 .nodeFenced,
                 asker,
@@ -246,8 +249,7 @@ struct ChainWriter {
         add(
             .hostBooted,
             fence.boot,
-            fence.isPresumed
-                ? "\(name) came back after a boot, which may have been its fencing" : "\(name) was up again"
+            "\(name) was up again"
         )
         return steps
     }

@@ -1,3 +1,5 @@
+import OutageCauses
+import OutageLedger
 import Reporting
 
 /// One fault with its cause, the evidence for it, and what followed.
@@ -28,10 +30,11 @@ public struct Incident: Sendable {
     var isLoss = false
     /// How long a pause lasted. Of a series, the longest leads.
     var magnitude: Int64 = 0
-    /// Printed by `--explain`.
-    var signs: [Sign] = []
-    var rules: [Rule] = []
-    var reasons: [AnalysisReport.Reason] = []
+    /// Printed by `--explain`: why it has its cause, and why later events belong to it.
+    var reasons: [Fault.Reason] = []
+    var ties: [Fault.Reason] = []
+    /// Whether the ledger gave it its cause, and not a line of the resource manager or of the host.
+    var isOfRing = false
     /// How often it happened, and when it first and last began. `time` is that of the worst.
     var count = 1
     /// The node that its summary names, if that is not among the blamed `hosts`.
@@ -107,6 +110,7 @@ public struct Incident: Sendable {
         confidence = other.confidence
         isIndirect = false
         reasons = other.reasons
+        isOfRing = false
         frames = Set(frames + other.frames).sorted()
         add(other.consequences)
     }
@@ -121,11 +125,6 @@ public struct Incident: Sendable {
         return isFault
             && (candidates == [.nodePaused]
                 || consequences.prefix(Self.chainLimit).contains { disruptions.contains($0.kind) })
-    }
-
-    /// Whether it is a guess that a node is kept out, although no ring was seen to drop or await one.
-    var isUnseenLoss: Bool {
-        isLoss && confidence == .probable && !has(.membershipChanged, .quorumLost, .ringStalled, .resourceDown)
     }
 
     /// The hosts that a ring was formed without.
@@ -150,13 +149,7 @@ public struct Incident: Sendable {
     /// Whether it reports nothing that happened to the cluster.
     var isOnlyAboutInput: Bool { candidates == [.recording] && consequences.isEmpty }
 
-    /// The severity to report. An unconfirmed fault is not critical, unless it has cost a node or put data at stake.
-    var severity: Finding.Severity {
-        let isDataAtStake = consequences.contains {
-            [.splitBrain, .fencingFailed, .nodeFenced, .fenceRace].contains($0.kind)
-        }
-        return confidence == .unconfirmed && !isDataAtStake ? max(finding.severity, .warning) : finding.severity
-    }
+    var severity: Finding.Severity { finding.severity }
 
     /// Folds incidents with the same cause and hosts into the worst of them. A lesser incident with an undecided cause
     /// joins one whose cause is decided. Each fence stays a separate incident.
@@ -229,6 +222,13 @@ public struct Incident: Sendable {
         }
         consequences = folded
     }
+}
+
+/// How well the evidence supports a diagnosis, best first.
+enum Confidence: Comparable {
+    case shown
+    /// Something else would look the same in this input.
+    case probable
 }
 
 private enum Threshold {

@@ -1,4 +1,7 @@
 import Dissection
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 import WireFormat
 
@@ -11,73 +14,9 @@ struct LegacyFindings {
     private var writer: ChainWriter { ChainWriter(roster: roster, wording: wording) }
     private static let examples = 8
 
+    /// Its departures and splits are in the ledger.
     func findings() -> [Incident] {
-        let split = analysis.legacy.split
-        var changes =
-            analysis.legacy.departures.filter { !isAcross(split, $0) }.compactMap { finding($0) }
-            + [split.flatMap { finding($0) }].compactMap { $0 }
-        changes.sort { $0.time < $1.time }
-        var quorate: Set<UInt32> = []
-        var orphans: [Incident] = []
-        for change in analysis.quorum.changes.all where analysis.dialect?.generation == nil {
-            if change.state.isQuorate { quorate.insert(change.node) }
-            guard !change.state.isQuorate, quorate.remove(change.node) != nil else { continue }
-            let loss = Consequence(
-                kind: .quorumLost,
-                moment: change.moment,
-                hosts: [.node(change.node)],
-                text: "\(wording.node(change.node)) lost quorum"
-            )
-            let index = changes.from(change.moment.time + 1, by: \.time).startIndex - 1
-            guard index >= 0 else {
-                orphans += [Incident(loss)].compactMap { $0 }
-                continue
-            }
-            changes[index].consequences.append(loss)
-            changes[index].finding.severity = .critical
-        }
-        return changes + orphans + refusals() + crashes() + stuckTransitions()
-            + [repetitions(), dissent(), elections()].compactMap { $0 }
-    }
-
-    /// Whether the two parts of a broken cluster explain why a node was declared dead.
-    private func isAcross(_ split: LegacyWatch.Split?, _ departure: LegacyWatch.Departure) -> Bool {
-        guard let split, departure.isLoss else { return false }
-        return split.first.contains(departure.node) != split.first.contains(departure.by)
-            && split.second.contains(departure.node) != split.second.contains(departure.by)
-    }
-
-    private func finding(_ split: LegacyWatch.Split) -> Incident? {
-        guard let rule = ChainRules.splits.row(for: split) else { return nil }
-        let deaths = analysis.legacy.departures.filter { isAcross(split, $0) }.prefix(Self.examples)
-        let sides = [split.first, split.second].sorted { ($1.count, $0[0]) < ($0.count, $1[0]) }
-        return writer.incident(
-            rule,
-            of: sides[1].map(Host.node),
-            at: deaths.first?.moment ?? split.moment,
-            [.peer: Phrase.list(sides.map(wording.set))],
-            details: deaths.map {
-                "\(wording.node($0.by)) declared \(wording.node($0.node)) dead (NODEDOWN, \($0.reasonName))"
-            },
-            frames: deaths.map(\.moment.frame) + [split.moment.frame]
-        )
-    }
-
-    private func finding(_ departure: LegacyWatch.Departure) -> Incident? {
-        guard let rule = ChainRules.departures.row(for: departure) else { return nil }
-        let message = "\(departure.by == departure.node ? "LEAVE" : "NODEDOWN"), \(departure.reasonName)"
-        let peer = wording.node(departure.isLoss ? departure.by : departure.killer ?? departure.by)
-        let since = (departure.isLoss ? departure.lastPacket : nil) ?? departure.moment
-        var incident = writer.incident(rule, of: [.node(departure.node)], at: since, [.peer: peer, .line: message])
-        if rule.severity == .notice { incident.finding.details = ["\(peer) announced it (\(message))"] }
-        guard departure.isLoss else { return incident }
-        incident.finding.details = [
-            departure.silence.map { "its last packet had been recorded \(Wording.duration($0)) earlier" },
-            departure.comeback.map { "it sent again from frame \($0.frame) on" },
-        ].compactMap { $0 }
-        incident.frames = Set([since, departure.moment, departure.comeback].compactMap { $0?.frame }).sorted()
-        incident.next = "read the kernel log of \(wording.node(departure.node)), or capture there too"
-        return incident
+        refusals() + crashes() + stuckTransitions() + [repetitions(), dissent(), elections()].compactMap { $0 }
     }
 
     func refusals() -> [Incident] {

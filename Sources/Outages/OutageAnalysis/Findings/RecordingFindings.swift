@@ -1,5 +1,8 @@
 import ClusterLogs
 import Dissection
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// Findings about gaps in the input, with advice on how to capture better.
@@ -7,10 +10,9 @@ struct RecordingFindings {
     let analysis: CaptureAnalysis
     let roster: Roster
     let wording: Wording
-    /// Whether the capture has a fence in it, and could be read only once.
-    let missesSecondPass: Bool
 
     static let remarksKind = "logs"
+    private static let linkTypes: [Int32: String] = [239: "NFLOG", 242: "IPoIB"]
 
     func findings() -> [Incident] {
         let recording = analysis.recording
@@ -55,13 +57,23 @@ struct RecordingFindings {
         } else if recording.clusterPackets == 0, analysis.traffic.senders.isEmpty,
             log.events.allSatisfy({ $0.kind == .unrecognised })
         {
-            if analysis.inputs.isEmpty {
+            if analysis.inputs.isEmpty,
+                log.text.lines(in: [Int64.min...Int64.max]).prefix(20).contains(where: {
+                    $0.text.contains(" > ") && $0.text.contains(": UDP, length ")
+                })
+            {
+                note(
+                    "no-cluster",
+                    "this is the text that tcpdump prints, which lacks the packets' contents",
+                    "record again with `tcpdump -i any -s 0 -w FILE`"
+                )
+            } else if analysis.inputs.isEmpty {
                 note(
                     "no-cluster",
                     "no rule knows any line of these logs as an event in the cluster",
                     "read the lines that `--timeline` lists, and add the logs of the time of the outage"
                 )
-            } else {
+            } else if !analysis.sight.captures.contains(where: { $0.unknownLinkType != nil }) {
                 let dlm =
                     recording.dlmPackets > 0
                     ? "; \(recording.dlmPackets) are of the DLM, which `ringbridge decode` shows" : ""
@@ -78,15 +90,36 @@ struct RecordingFindings {
                 as: .warning
             )
         }
-        if missesSecondPass {
-            let summary =
-                "a node may have been fenced, and a pipe cannot be read a second time, "
-                + "so its reset can pass for the cause"
-            note("single-pass", summary, "save the capture to a file, and analyse that")
-        } else if analysis.chapterPackets?.isIncomplete == true {
-            let summary =
-                "this report is incomplete: packets after the first \(ChapterPackets.limit) fences were not diagnosed"
-            note("limit", summary, "split the capture with `editcap -i`, and analyse the parts", as: .warning)
+        for (input, steps) in analysis.clockSteps.enumerated() where !steps.isEmpty {
+            let file = Wording.text(Array(analysis.inputs[input].utf8))
+            let details = steps.prefix(Incident.listLimit).map {
+                "\($0.length < 0 ? "back" : "forward") by \(Wording.duration(abs($0.length))) at \(analysis.utc($0.time))"
+            }
+            note(
+                "clock-step",
+                "the clock of \(file) was set during the capture; this report undoes that",
+                details: details,
+                "synchronise the hosts' clocks before they start corosync"
+            )
+        }
+        for (input, capture) in analysis.sight.captures.enumerated() {
+            let file = Wording.text(Array(analysis.inputs[input].utf8))
+            let holes = capture.frames.gaps(
+                of: Timeouts(analysis).onset,
+                within: capture.frames.all.joined(within: .max)
+            )
+            if let hole = holes.first, analysis.files[input].count == 1 {
+                let summary =
+                    "\(file) has no packet for \(Wording.duration(hole.duration)): its clock was set, or nothing was recorded"
+                note("recording-gap", summary, frame: hole.from.frame, "nothing")
+            }
+            guard let number = capture.unknownLinkType, !capture.hasClusterPackets else { continue }
+            note(
+                "link-type",
+                "\(file) has the link type \(Self.linkTypes[number] ?? "\(number)"), which cannot be read",
+                "capture again with `tcpdump -i any -s 0 -w FILE`",
+                as: .warning
+            )
         }
         if !roster.assumedWriters.isEmpty {
             let names = Phrase.list(roster.assumedWriters.map(\.visible))
@@ -178,8 +211,8 @@ extension CaptureAnalysis {
             traffic.omitted, links.omitted, places.omitted, network.omitted, membership.omitted,
             rotations.delays.omitted,
             rotations.closedStalls.omitted,
-            rotations.stuck.omitted, rotations.waits.omitted, traffic.unreadableTokens.omitted,
-            traffic.resends.lapses.omitted,
+            rotations.stuck.omitted, sight.omitted,
+
             rotations.idleTimeouts.omitted,
             tokens.pauses.omitted, messages.repeats.omitted, quorum.kills.omitted,
             quorum.versionConflicts.omitted, fencing.controllers.omitted,

@@ -1,4 +1,7 @@
 import Captures
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// Symptoms that programs look for by their `kind` (docs/reference/formats.md#stable-interfaces). People read them as
@@ -74,7 +77,7 @@ struct SymptomFindings {
         return analysis.usableLinks(roster).filter { $0.value.number != nil }.flatMap { route, counts in
             let target = roster[route.destination]
             let began = target.node.flatMap { analysis.nodes.activities[$0]?.first.time } ?? .max
-            return counts.silences.map(\.pings).filter { $0.count >= PresenceEvidence.silentPings }.map { pings in
+            return counts.silences.map(\.pings).filter { $0.count >= PacketContacts.silentPings }.map { pings in
                 let hasLeft = leaves.from(pings.first.time - DaemonTime.stop, by: \.moment.time)
                     .prefix { $0.moment.time < pings.first.time + DaemonTime.stop }.contains { $0.node == target.node }
                 return Symptom(
@@ -119,7 +122,7 @@ struct SymptomFindings {
         }
         .filter {
             $0.duration >= DaemonTime.steadyTraffic
-                && diagnosis.evidence.end.time - $0.last.time < diagnosis.timeouts.idleRotation
+                && diagnosis.ledger.end.time - $0.last.time < diagnosis.ledger.timeouts.idleRotation
         }
         if current.count > 1, let since = current.map(\.first).max(by: { $0.frame < $1.frame }) {
             result.append(
@@ -136,11 +139,8 @@ struct SymptomFindings {
 
     private var delays: [Symptom] {
         var result: [Symptom] = []
-        let hasTokens = analysis.tokens.count > 0
-        for observation in diagnosis.evidence.observations
-        where hasTokens && [.heldToken, .resumed].contains(observation.sign) {
-            let moment = Moment(time: observation.from, frame: observation.frames.first ?? 0)
-            result.append(Symptom(kind: "token-held", hosts: observation.hosts, moment: moment, text: observation.text))
+        for fact in diagnosis.ledger.facts(.heldToken) {
+            result.append(Symptom(kind: "token-held", hosts: fact.hosts, moment: fact.since.moment, text: fact.text))
         }
         for pause in analysis.tokenPauses(roster) where pause.to.time - pause.from.time >= DaemonTime.longStall {
             let text =
@@ -163,7 +163,7 @@ struct SymptomFindings {
             result.append(Symptom(kind: "messages-lost", hosts: [], moment: first, text: text))
         }
         for loss in analysis.transits(roster) where loss.isSignificant {
-            let since = loss.interim?.gaps.first ?? diagnosis.evidence.start
+            let since = loss.interim?.gaps.first ?? diagnosis.ledger.start
             result.append(Symptom(kind: "packets-lost", hosts: [], moment: since, text: loss.text))
         }
         return result

@@ -1,4 +1,6 @@
 import ClusterLogs
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// The distinct errors and warnings among some lines, with repeats folded into counts.

@@ -1,4 +1,6 @@
 import ClusterLogs
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// Follows each node to the end of the input: by its own lines, by those of its peers, and by its packets.
@@ -19,7 +21,7 @@ struct NodeFates {
         var tokenLoss: Sighting?
         /// Whether it has listed its members since, which is all that early versions log of a new ring.
         var hasRingAfterLoss = false
-        /// When its interface last lost its carrier, or hung.
+        /// When its interface last lost its carrier or hung, or it failed to receive.
         var networkFailure: Int64?
         var isShuttingDown = false
         /// Whether it has met no other node since its start.
@@ -48,7 +50,7 @@ struct NodeFates {
         self.analysis = analysis
         self.outline = outline
         logEnds = Dictionary(analysis.log.hosts.map { (outline.roster[$0], $0.last) }, uniquingKeysWith: max)
-        var fences = outline.fences.filter { !$0.isPresumed }.sorted { $0.reset ?? $0.begin < $1.reset ?? $1.begin }[
+        var fences = outline.ledger.fences.sorted { $0.reset ?? $0.begin < $1.reset ?? $1.begin }[
             ...
         ]
         for event in events {
@@ -93,8 +95,8 @@ struct NodeFates {
             doubt(host, "lost the token, and formed no ring since", node.tokenLoss)
         }
         // Fencing goes ahead even if the node has rejoined.
-        let end = outline.whole.evidence.end.time
-        for fence in outline.fences where fence.isPending && end - fence.last <= outline.timeouts.recovery {
+        let end = outline.ledger.end.time
+        for fence in outline.ledger.fences where fence.isPending && end - fence.last <= outline.timeouts.recovery {
             doubt(fence.target, "was to be fenced", fence.request)
         }
         // Peers that never admit a node log no ring, so their logs may show nothing of its absence.
@@ -114,10 +116,8 @@ struct NodeFates {
     /// If no majority is left, the nodes that lost another may be the ones that are cut off.
     private func doubtLossesWithoutMajority(_ fates: inout [Host: Fate]) {
         guard hasNoMajority(roster.members.filter { fates[$0]?.isMissing != true }) else { return }
-        let ends = outline.whole.evidence.observations.filter {
-            [.panicked, .crashed, .outlived, .portClosed, .logEnds].contains($0.sign) && !$0.has(.logMayBeCutShort)
-        }
-        let ended = Set(ends.flatMap(\.hosts))
+        let ends: [NodeEvent.Kind] = [.panicked, .crashed, .portClosed, .recordingEnded]
+        let ended = Set(outline.ledger.events.filter { ends.contains($0.kind) }.map(\.host))
         for (host, fate) in fates where fate.isHearsay && !ended.contains(host) {
             fates[host] = Fate(.unknown, "lost by a node that may itself be cut off", fate.sighting, isMissing: true)
         }
@@ -130,7 +130,7 @@ struct NodeFates {
     }
 
     private func mayStillJoin(_ node: Node) -> Bool {
-        outline.whole.evidence.end.time - (node.started?.time ?? 0) <= Self.joining
+        outline.ledger.end.time - (node.started?.time ?? 0) <= Self.joining
     }
 
     /// The largest ring that none of its members has since replaced with one that lacks the writer.
@@ -249,8 +249,10 @@ struct NodeFates {
             node.isAlone = true
             node.hasHadQuorum = false
         case .stopping, .exited(status: 0): node.end = node.end ?? fate(.stopped, "stopped cleanly")
-        case _ where ChainRules.rejections.contains(event.kind), .configVersion, .cman(.joinRefused(nil)):
+        case _ where event.kind.isRejection, .configVersion, .cman(.joinRefused(nil)):
             node.end = fate(.down, "its start failed")
+        case .exited where node.end?.state == .stopped && event.time - (node.end?.time ?? 0) <= DaemonTime.stop:
+            node.end = fate(.stopped, "stopped, and ended with an error")
         case .crashed, .exited, .corosyncGone: node.end = node.end ?? fate(.down, "corosync ended")
         case .killed, .cman(.transitionStuck): node.end = fate(.down, "expelled from the cluster")
         case .booted where node.ring != nil || node.started != nil:
@@ -273,7 +275,7 @@ struct NodeFates {
             if node.report == nil, node.started == nil, event.frame == nil {
                 node.report = fate(.running, "acts as a member")
             }
-        case .interfaceDown, .trouble(.networkCardHang): node.networkFailure = event.time
+        case .interfaceDown, .trouble(.networkCardHang), .failedToReceive: node.networkFailure = event.time
         case .tokenLost:
             node.tokenLoss = sighting
             node.hasRingAfterLoss = false
@@ -329,6 +331,7 @@ struct NodeFates {
             for node in joined where .node(node) != writer { join(.node(node)) }
             nodes[writer]?.ring?.members.subtract(left.map(Host.node))
             nodes[writer]?.ring?.members.formUnion(joined.map(Host.node))
+            if !joined.isEmpty { nodes[writer]?.ring?.sighting = sighting }
         case .failedToLeave(let failed):
             for host in failed.map(Host.node) where nodes[host]?.report?.state != .running { leave(host, .down) }
         case .cman(.evicted(let node)): leave(.node(node), .down)

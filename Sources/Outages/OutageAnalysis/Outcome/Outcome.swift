@@ -1,4 +1,7 @@
 import ClusterLogs
+import OutageCauses
+import OutageLedger
+import OutageViews
 
 /// How a node or a service is at the end of the input, the worst first.
 enum EndState: Comparable {
@@ -64,7 +67,7 @@ struct Outcome {
             nodes[host]?.state != .down && nodes[host]?.state != .stopped
         }
         isShutDown = !writers.isEmpty && writers.allSatisfy(fates.isShuttingDown)
-        capturedUntil = outline.whole.evidence.views.last?.members.count == 1 ? 0 : analysis.recording.last?.time ?? 0
+        capturedUntil = outline.ledger.rings.last?.members.count == 1 ? 0 : analysis.recording.last?.time ?? 0
         for (resource, runs) in Dictionary(grouping: resources.runs, by: \.resource)
         where !resources.isFenceDevice(resource) {
             services[resource] = fate(of: runs, outline)
@@ -101,7 +104,7 @@ struct Outcome {
         -> Bool
     {
         let time = outage.latest.time
-        let view = outline.whole.evidence.views.from(time, by: \.moment.time).first { $0.members.count == 1 }
+        let view = outline.ledger.rings.from(time, by: \.moment.time).first { $0.members.count == 1 }
         let hasLeave = analysis.membership.leaves.all.last?.moment.time ?? 0 > time
         let end = view?.moment.time ?? analysis.recording.last?.time ?? 0
         return outage.from.frame != nil && !hasLeave && end - time >= Self.nextAction

@@ -1,4 +1,7 @@
 import ClusterLogs
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// Makes sure that each node and service that stayed down has a finding, whether or not a rule knows why.
@@ -40,7 +43,8 @@ struct OutcomeFindings {
             )
             // A fault of the ring may have cost another node than the one that it blames.
             let own = owner(at: fate.time) {
-                $0.involved.contains(host) && $0.resource == nil && (!$0.reasons.isEmpty || $0.signs.contains(.crashed))
+                $0.involved.contains(host) && $0.resource == nil
+                    && (!$0.isOfRing && !$0.reasons.isEmpty || $0.crashed.contains(host))
             }
             let steps = fate.state == .down ? [step] : []
             if let own {
@@ -60,7 +64,7 @@ struct OutcomeFindings {
             guard let fate = outcome.services[outage.resource] else { continue }
             let known = owner(at: fate.time) {
                 $0.has(fate.state == .down ? .resourceDown : .resourceNotRecovered)
-                    || $0.has(.quorumLost) && $0.time <= fate.time + Episode.slack
+                    || $0.has(.quorumLost) && $0.time <= fate.time + ClockTime.slack
             }
             let index = known ?? begin(.resourceDown, of: [], outage.resource.visible, fate)
             if known == nil { incidents[index].resource = outage.resource }
@@ -71,11 +75,13 @@ struct OutcomeFindings {
     private func unexplained(_ kind: Consequence.Kind, of hosts: [Host], _ name: String, _ fate: Fate) -> Incident {
         let near = events.from(fate.time - Self.margin, by: \.time).prefix { $0.time <= fate.time + Self.margin }
         let state = fate.state == .down ? "is down" : fate.state == .running ? "is out of service" : "may be down"
+        // Packets show the trouble of a ring in all its members.
+        let isShared = fate.state != .down && fate.sighting?.line == nil
         return Incident(
             .warning,
             kind.rawValue,
             [.unknown],
-            of: hosts,
+            of: isShared ? [] : hosts,
             at: fate.time,
             "\(name) \(state) for no known reason: \(fate.text)",
             details: ErrorDigest(near, roster, around: fate.time).lines,
@@ -90,7 +96,9 @@ extension Incident {
     fileprivate func explainsLoss(of host: Host, _ fate: Fate) -> Bool {
         // Only packets are on one clock for certain.
         let isCaptured = fate.sighting?.moment.frame ?? 0 > 0 && !frames.isEmpty
-        let isLaterFault = isCaptured && time > fate.time + Episode.slack && !hosts.isEmpty && !involved.contains(host)
+        let isLaterFault =
+            isCaptured && fate.state == .down && time > fate.time + ClockTime.slack && !hosts.isEmpty
+            && !involved.contains(host)
         return candidates != [.unknown] && !isLaterFault
             && (resource == nil
                 || involved.contains(host) && has(.nodeFenced, .fencingFailed, .fenceDecided, .fenceRequested))

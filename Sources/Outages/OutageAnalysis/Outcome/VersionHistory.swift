@@ -1,4 +1,7 @@
 import ClusterLogs
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 extension ClusterLog {
@@ -31,7 +34,7 @@ extension Incident {
     mutating func addVersions(_ changes: [(event: LogEvent, text: String)], _ roster: Roster) {
         let upgradeFaults: Set<Cause> = [.configRejected, .versionLockout, .electionLoop, .agentMissing]
         guard upgradeFaults.isSuperset(of: candidates) || settings.contains(.version) else { return }
-        let end = changes.from(time + Episode.slack, by: \.event.time).startIndex
+        let end = changes.from(time + ClockTime.slack, by: \.event.time).startIndex
         for (event, text) in changes[..<end].suffix(Self.listLimit) {
             let host = roster[event]
             guard time - event.time < Self.versionRelevance, hosts.isEmpty || hosts.contains(host) else { continue }

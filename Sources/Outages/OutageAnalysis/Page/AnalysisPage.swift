@@ -1,4 +1,6 @@
 import Dissection
+import OutageLedger
+import OutageViews
 import Reporting
 import TotemWire
 import WireFormat
@@ -34,10 +36,10 @@ struct AnalysisPage {
 
             """
         )
-        if let table = report.endTable { append(table, isOpen: true, to: &text) }
+        for table in [report.factsTable, report.endTable].compactMap({ $0 }) { append(table, isOpen: true, to: &text) }
         appendFindings(to: &text)
         if let history = diagnosis.bridge?.history, let end = analysis.recording.last {
-            text.append(BridgePicture(history, from: diagnosis.evidence.start.time, to: end.time).html)
+            text.append(BridgePicture(history, from: diagnosis.ledger.start.time, to: end.time).html)
         }
         if report.hasTimes { text.append(Self.pictures) }
         appendLines(to: &text)

@@ -1,3 +1,6 @@
+import OutageLedger
+import OutageViews
+
 /// Ring membership over time, as one lane for each node.
 struct MemberLanes {
     /// How a node left its ring, as a lane shows it.

@@ -1,5 +1,7 @@
 import ClusterLogs
 import Dissection
+import OutageLedger
+import OutageViews
 import Reporting
 import TotemWire
 import WireFormat
@@ -13,10 +15,14 @@ struct PageData {
     let packets: Int
     let columns: Int
 
-    private var start: Int64 { diagnosis.evidence.start.time }
-    private var end: Int64 { diagnosis.evidence.end.time }
+    private var start: Int64 { diagnosis.ledger.start.time }
+    private var end: Int64 { diagnosis.ledger.end.time }
     /// Columns and lists of members have no room for names.
-    private var wording: Wording { Wording(dialect: analysis.dialect, roster: diagnosis.roster, showsNames: false) }
+    private var wording: Wording {
+        var wording = diagnosis.wording
+        wording.showsNames = false
+        return wording
+    }
 
     var json: String {
         let parts = [
@@ -75,7 +81,7 @@ struct PageData {
 
     /// The target, time and success of each fence.
     private var fences: String {
-        let known = diagnosis.fences.filter { !$0.isPresumed && ($0.reset != nil || $0.failure != nil) }
+        let known = diagnosis.ledger.fences.filter { $0.reset != nil || $0.failure != nil }
         return Self.list(
             known.prefix(2000).map {
                 Self.list([name(of: $0.target), seconds($0.reset ?? $0.begin), "\($0.reset != nil)"])
@@ -165,7 +171,7 @@ struct PageData {
         let all = analysis.sortedLinks(roster).map { route, counts in
             (
                 route: route, counts: counts,
-                silences: counts.silences.filter { $0.pings.count >= PresenceEvidence.silentPings }
+                silences: counts.silences.filter { $0.pings.count >= PacketContacts.silentPings }
             )
         }
         let views = analysis.linkViews(roster)
@@ -174,7 +180,7 @@ struct PageData {
         }
         let rows = worst.prefix(columns).sorted().map { index in
             let (route, _, silences) = all[index]
-            let timed = (views[route] ?? []).filter(roster.showsRoundTrip)
+            let timed = [views[route]].compactMap { $0 }.filter(roster.showsRoundTrip)
             let cells = ActivityHistory.merged(timed.compactMap { analysis.history?.links[$0] })
             return Self.list([
                 PageText.json("\(label(route.source))→\(label(route.destination)) #\(roster.link(of: route.source))"),

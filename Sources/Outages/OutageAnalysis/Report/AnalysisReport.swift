@@ -1,5 +1,8 @@
 import ClusterLogs
 import Dissection
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 import TotemWire
 import WireFormat
@@ -54,7 +57,7 @@ public struct AnalysisReport: Encodable, Sendable {
         public var resource: String?
         /// Which nodes were fenced, and which services were down.
         public var outcome: String?
-        /// The signs and rules behind it, if they were asked for.
+        /// The reasons behind it, if they were asked for.
         public var rules: [Reason]?
     }
 
@@ -89,7 +92,7 @@ public struct AnalysisReport: Encodable, Sendable {
     public struct Membership: Encodable, Sendable {
         public var at: Double
         public var frame: Int
-        /// The ring; of legacy cman the generation; `?` if the change is inferred.
+        /// The ring; of legacy cman the generation; `?` if it has no id.
         public var ring: String
         /// The ring as corosync logs it.
         public var ringInLogs: String?
@@ -180,6 +183,11 @@ public struct AnalysisReport: Encodable, Sendable {
     public var duration: Double
     /// The generations that were recognised, the most frequent first.
     public var dialects: [String]
+    /// The facts, in order of time: who reached whom, and what happened to each node.
+    public var contacts: [Contact]
+    public var events: [Event]
+    var rows: Unencoded<[Row]>
+    var rowsRemark: Unencoded<String?>
     public var end: Ending
     /// The worst first.
     public var findings: [Entry]
@@ -206,16 +214,6 @@ extension CaptureAnalysis {
     /// The findings, the worst first.
     public func findings() -> [Incident] { Diagnosis(self).incidents }
 
-    /// The most frequent generation, in packets or else in logs.
-    var dialect: Dialect? {
-        if let most = recording.dialects.max(by: { ($0.value, $0.key.rawValue) < ($1.value, $1.key.rawValue) }) {
-            return most.key
-        }
-        // Only older versions write an address and a colon into a ring id.
-        let ring = log.events.first { if case .membership = $0.kind { true } else { false } }
-        return ring.map { $0.text.drop { $0 != "(" }.prefix { $0 != ")" }.contains(":") ? .corosync2 : .corosync3 }
-    }
-
     /// The complete report.
     public func report() -> AnalysisReport { report(Diagnosis(self)) }
 
@@ -237,7 +235,7 @@ extension CaptureAnalysis {
     }
 
     private func entry(_ incident: Incident, _ diagnosis: Diagnosis) -> AnalysisReport.Entry {
-        func seconds(_ time: Int64) -> Double { Double(time - diagnosis.evidence.start.time) / 1e9 }
+        func seconds(_ time: Int64) -> Double { Double(time - diagnosis.ledger.start.time) / 1e9 }
         let guessed = incident.hosts.compactMap(\.node).filter(diagnosis.roster.guessedNodes.contains)
         return AnalysisReport.Entry(
             severity: incident.finding.severity.rawValue,
@@ -282,7 +280,8 @@ extension CaptureAnalysis {
             firstAt: seconds(incident.firstTime),
             resource: incident.resource?.visible,
             outcome: incident.outcome(diagnosis.wording),
-            rules: explains ? incident.explanation : nil
+            rules: explains
+                ? (incident.reasons + incident.ties).map { AnalysisReport.Reason(rule: $0.name, reason: $0.text) } : nil
         )
     }
 
@@ -291,18 +290,20 @@ extension CaptureAnalysis {
         let ending = ending(diagnosis)
         let quotes = quotes(diagnosis, verdict: ending.verdict)
         let surroundings = listsSurroundings || timelineFilter.listsSurroundings ? surroundings(diagnosis, quotes) : []
-        let start = diagnosis.evidence.start.time
+        let start = diagnosis.ledger.start.time
         let roster = diagnosis.roster
         func seconds(_ time: Int64) -> Double { Double(time - start) / 1e9 }
         func duration(_ nanoseconds: Int64) -> Double { Double(nanoseconds) / 1e9 }
+        let facts = LedgerReport(analysis: self, diagnosis: diagnosis)
+        let table = facts.rows
         let pings = usableLinks(roster)
         var holds: [UInt32: TokenWatch.Holding] = [:]
         for view in holdViews(roster).sorted(by: { $0.input < $1.input }) {
             if let holding = tokens.holds[view] { holds[view.node, default: TokenWatch.Holding()].add(holding) }
         }
         return AnalysisReport(
-            files: inputs,
-            vantage: zip(inputs, roster.vantages).map { file, host in
+            files: files.flatMap { $0 },
+            vantage: zip(files, roster.vantages).flatMap { own, host in own.map { ($0, host) } }.map { file, host in
                 let addresses = host.flatMap { roster.addresses[$0] } ?? []
                 return AnalysisReport.Vantage(
                     file: file,
@@ -317,13 +318,17 @@ extension CaptureAnalysis {
             packets: recording.packets,
             start: utc(start),
             localStart: local(start),
-            duration: seconds((recording.last ?? diagnosis.evidence.end).time),
+            duration: seconds((recording.last ?? diagnosis.ledger.end).time),
             dialects: recording.dialects.sorted { ($0.value, $1.key.rawValue) > ($1.value, $0.key.rawValue) }.map(
                 \.key.name.description
             ),
+            contacts: facts.contacts,
+            events: facts.events,
+            rows: Unencoded(value: table.rows),
+            rowsRemark: Unencoded(value: table.remark),
             end: ending,
             findings: diagnosis.incidents.map { entry($0, diagnosis) },
-            members: memberships(diagnosis).map { entry in
+            members: memberships(diagnosis).filter { $0.holders ?? $0.members == $0.members }.map { entry in
                 AnalysisReport.Membership(
                     at: seconds(entry.moment.time),
                     frame: entry.moment.frame,
@@ -415,7 +420,7 @@ extension CaptureAnalysis {
             messageBytes: sender?.bytes ?? 0,
             retransmitted: sender?.retransmissions ?? 0,
             requested: passes?.requests ?? 0,
-            isQuorate: diagnosis.evidence.views.isEmpty
+            isQuorate: diagnosis.ledger.rings.isEmpty
                 ? quorum.states[node]?.isQuorate : diagnosis.quorumVerdicts[.node(node)]
         )
     }
@@ -465,8 +470,8 @@ extension CaptureAnalysis {
                 )
             )
         }
-        for view in diagnosis.evidence.views
-        where (view.isLogged || view.ring == nil) && view.members.allSatisfy({ $0.node != nil }) {
+        for view in diagnosis.ledger.rings
+        where view.isLogged && view.isAgreed && view.members.allSatisfy({ $0.node != nil }) {
             let left = view.left.compactMap(\.node)
             result.append(
                 MembershipEntry(
@@ -479,19 +484,6 @@ extension CaptureAnalysis {
                     absences: Dictionary(left.map { ($0, (view.moment.time, .silent)) }) { first, _ in first }
                 )
             )
-        }
-        // The recording can end before the remaining members confirm a departure.
-        if let last = legacy.views.last {
-            let late = legacy.departures.filter {
-                $0.moment.frame > last.moment.frame && last.members.contains($0.node)
-            }
-            if let moment = late.last?.moment {
-                let gone: Set<UInt32> = Set(late.map { $0.node })
-                let members: [UInt32] = last.members.filter { !gone.contains($0) }
-                result.append(
-                    MembershipEntry(moment: moment, ring: "?", members: members, joined: [], left: gone.sorted())
-                )
-            }
         }
         for view in legacy.views {
             let members = Set(view.members)

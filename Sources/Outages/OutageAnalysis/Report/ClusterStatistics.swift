@@ -1,4 +1,6 @@
 import Dissection
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// Tables of cluster activity (`-z ring`, `-z links`, `-z members`), as opposed to those that count packets.
@@ -78,7 +80,7 @@ public struct ClusterStatistics: PacketStatistics {
         if kind == .links {
             let roster = Roster(analysis)
             var (pings, pongs, trips, time) = (0, 0, 0, Int64(0))
-            for link in analysis.linkViews(roster).values.joined() {
+            for link in analysis.linkViews(roster).values {
                 guard let current = now.links[link] else { continue }
                 let former = before.links[link] ?? (0, 0, 0)
                 pings += current.pings - former.pings

@@ -1,4 +1,6 @@
 import ClusterLogs
+import OutageLedger
+import OutageViews
 import Reporting
 
 /// What the input lacks for a good verdict. That no rule fired shows nothing about a node whose log is missing.

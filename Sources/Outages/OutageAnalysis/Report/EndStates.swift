@@ -1,5 +1,8 @@
 import ClusterLogs
 import Dissection
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 extension AnalysisReport {
@@ -118,7 +121,7 @@ extension CaptureAnalysis {
     }
 
     private func state(_ name: String, _ fate: Fate, node: UInt32?) -> AnalysisReport.State {
-        let source = fate.sighting.flatMap { $0.line ?? ($0.moment.frame > 0 ? .frame($0.moment.frame) : nil) }
+        let source = fate.sighting?.source
         return AnalysisReport.State(
             name: name,
             node: node,

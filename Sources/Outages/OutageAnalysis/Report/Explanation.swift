@@ -1,46 +1,11 @@
+import OutageLedger
+
 extension AnalysisReport {
     /// One step of the reasoning behind a finding.
     public struct Reason: Encodable, Sendable {
-        /// The name of a sign or a rule, as in the source code.
+        /// The step, such as `place` or `witness`, or the name of a rule for chains.
         public var rule: String
         public var reason: String
-    }
-}
-
-extension Incident {
-    /// The signs that were accepted, the most reliable first, and then the rules that fired.
-    var explanation: [AnalysisReport.Reason] {
-        signs.map { AnalysisReport.Reason(rule: "\($0)", reason: $0.explanation) }
-            + rules.sorted { $0.name < $1.name }.map {
-                AnalysisReport.Reason(rule: "\($0.name)", reason: $0.explanation)
-            } + reasons
-    }
-}
-
-private func list(_ causes: Set<Cause>) -> String {
-    Cause.allCases.filter(causes.contains).map(\.rawValue).joined(separator: ", ")
-}
-
-extension Sign {
-    fileprivate var explanation: String {
-        guard meaning.suggests.isEmpty else { return "this sign suggests \(list(meaning.suggests))" }
-        let excluded = Set(Cause.allCases).subtracting(Cause.bridged).subtracting(meaning.admits)
-        guard !meaning.admits.isEmpty else { return "the rules decide what this sign suggests" }
-        return excluded.count < meaning.admits.count
-            ? "this sign rules out \(list(excluded))" : "this sign leaves only \(list(meaning.admits))"
-    }
-}
-
-extension Rule {
-    fileprivate var explanation: String {
-        switch effect {
-        case .adds(let causes): "\(reason): adds \(list(causes))"
-        case .removes(let causes): "\(reason): removes \(list(causes))"
-        case .leaves(let causes), .decides(let causes): "\(reason): leaves \(list(causes))"
-        case .admits(let causes): "\(reason): allows \(list(causes))"
-        case .rulesOut(let causes): "\(reason): rules out \(list(causes))"
-        case .links: reason
-        }
     }
 }
 

@@ -1,4 +1,6 @@
 import ClusterLogs
+import OutageCauses
+import OutageLedger
 
 /// Chooses the lines that a report quotes. They come from any program, and no finding depends on them.
 struct QuoteChoice {

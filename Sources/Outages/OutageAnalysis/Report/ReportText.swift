@@ -1,15 +1,20 @@
 import Dissection
+import OutageCauses
+import OutageLedger
+import OutageViews
 import Reporting
 
 extension AnalysisReport {
     /// Without `listsAllLines`, the text has at most `lineLimit` log lines, from `margin` seconds around each incident.
     private static let lineLimit = 200
     private static let margin = 30.0
+    private static let fileLimit = 8
 
-    /// Appends the text report. What explains the outage comes first: the worst finding with its lines, and the end
+    /// Appends the text report. The facts come first, and then the worst finding with its lines, and the end
     /// states. The other findings, the log lines, the tables and the remarks on reading the logs follow.
     public func append(to text: inout TextBuffer, listsAllLines: Bool = false) {
         for line in origin { text.append("\(line)\n") }
+        factsTable?.append(to: &text)
         if isCalm { text.append("\n\(calm).\n") }
         let findings = numberedFindings
         let quoted = quotedFinding
@@ -132,7 +137,7 @@ extension AnalysisReport {
     var origin: [String] {
         let span = "in \(Wording.decimal(duration, digits: 3)) s from \(localStart ?? start)"
         var lines = files.isEmpty ? [] : [(["\(packets) packets \(span)"] + dialects).joined(separator: ", ")]
-        for place in vantage {
+        for place in vantage.prefix(Self.fileLimit) {
             let host = place.node.map { "node \(label($0))" } ?? place.addresses.joined(separator: ", ")
             if place.kind == "node" {
                 lines.append(
@@ -141,6 +146,7 @@ extension AnalysisReport {
                 )
             }
         }
+        if vantage.count > Self.fileLimit { lines.append("and \(vantage.count - Self.fileLimit) more files") }
         lines += skipped
         if let guessedNodes {
             let ids = Phrase.list(guessedNodes.map(\.description))
@@ -199,10 +205,14 @@ extension AnalysisReport {
         }
     }
 
-    /// The tables of the report.
+    /// The table that a report begins with.
+    var factsTable: TitledTable? { bridgeTable ?? contactsTable }
+
+    /// The tables that follow the findings.
     var tables: [TitledTable?] {
         [
-            bridgeTable ?? membersTable(withLoggedIDs: true), nodesTable, linksTable, groupsTable, connectionsTable,
+            bridge == nil ? membersTable(withLoggedIDs: true) : nil, nodesTable, linksTable, groupsTable,
+            connectionsTable,
             placesTable,
         ]
     }

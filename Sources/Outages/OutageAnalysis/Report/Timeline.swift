@@ -1,25 +1,8 @@
 import ClusterLogs
 import Dissection
+import OutageLedger
+import OutageViews
 import Reporting
-
-/// Which log lines a report lists. It never changes the findings.
-public struct TimelineFilter: Sendable {
-    /// Names or ids of the nodes that wrote the lines.
-    public var nodes: [String] = []
-    public var resources: [String] = []
-    /// Nanoseconds since 1970.
-    public var since: Int64?
-    public var until: Int64?
-    /// Whether it has the lines of all programs around each finding, or else between `since` and `until`.
-    public var listsSurroundings = false
-
-    public init() {}
-
-    var period: ClosedRange<Int64> {
-        let start = since ?? .min
-        return start...max(start, until ?? .max)
-    }
-}
 
 extension AnalysisReport {
     /// A line of a log, on the common clock.
@@ -83,7 +66,7 @@ extension CaptureAnalysis {
         }
         let known = events.map { event in
             AnalysisReport.Line(
-                at: Double(event.time - diagnosis.evidence.start.time) / 1e9,
+                at: Double(event.time - diagnosis.ledger.start.time) / 1e9,
                 time: utc(event.time),
                 localTime: local(event.time),
                 node: roster.shortName(of: roster[event]).visible,
@@ -102,7 +85,7 @@ extension CaptureAnalysis {
     func line(_ quoted: QuotedLine, _ diagnosis: Diagnosis) -> AnalysisReport.Line {
         let writer = log.hosts.first { $0.name == quoted.host }.map { diagnosis.roster[$0] }
         return AnalysisReport.Line(
-            at: Double(quoted.time - diagnosis.evidence.start.time) / 1e9,
+            at: Double(quoted.time - diagnosis.ledger.start.time) / 1e9,
             time: quoted.lacksTime ? "" : utc(quoted.time),
             localTime: quoted.lacksTime ? nil : local(quoted.time),
             node: (writer.map(diagnosis.roster.shortName) ?? quoted.host).visible,

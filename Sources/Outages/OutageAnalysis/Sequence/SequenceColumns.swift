@@ -1,4 +1,6 @@
 import Dissection
+import OutageLedger
+import OutageViews
 import WireFormat
 
 /// The columns of a sequence diagram: one for each node, and one for each address that belongs to none.

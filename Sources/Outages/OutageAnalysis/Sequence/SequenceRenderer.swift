@@ -1,5 +1,7 @@
 import Captures
 import Dissection
+import OutageLedger
+import OutageViews
 import WireFormat
 
 /// Renders packets as a sequence diagram, with a column for each node and an arrow for each packet.
@@ -22,6 +24,10 @@ public struct SequenceRenderer: PacketRenderer {
         var message: StaticString
         var isRepeated: Bool
         var detail: String
+        var input: Int
+        /// Whether a second capture has it.
+        var isConfirmed = false
+        var isLost = false
     }
 
     private let width: Int
@@ -34,6 +40,11 @@ public struct SequenceRenderer: PacketRenderer {
     private var linesSinceHeadings = 0
     private var lastTime: Int64?
     private var isOf2005 = false
+    /// With several captures, the packets that another one may still show.
+    private var pending: ArraySlice<Row> = []
+    /// The captures that have shown one packet between two addresses, and when each last had any.
+    private var witnesses: [Set<IPAddress?>: Set<Int>] = [:]
+    private var lastTimes: [Int: Int64] = [:]
 
     /// The number of packets that are buffered to determine the first columns.
     private static let lookAhead = 256
@@ -45,6 +56,9 @@ public struct SequenceRenderer: PacketRenderer {
     private static let linesBetweenHeadings = 50
     /// The shortest pause that gets a line of its own.
     private static let pause = 500 * Span.millisecond
+    /// A packet that the other end has not recorded within this time is lost.
+    private static let flight = 3 * Span.second
+    private static let pendingLimit = 65_536
 
     /// A diagram that is `width` characters wide.
     public init(width: Int, characters: Characters) {
@@ -57,6 +71,7 @@ public struct SequenceRenderer: PacketRenderer {
     public mutating func append(_ packet: Dissection, to text: inout TextBuffer) {
         _ = nodes.process(packet, PacketKind(packet))
         if packet.dialect == .totem2005 { isOf2005 = true }
+        lastTimes[packet.input] = packet.time
         // Hosts from non-cluster traffic would only use up the width.
         guard packet.dialect != nil || packet.content.kind == .icmp || packet.message.isOne(of: "encrypted") else {
             return
@@ -69,8 +84,45 @@ public struct SequenceRenderer: PacketRenderer {
             destination: packet.content.destination,
             message: packet.message,
             isRepeated: packet.facts.repetition != nil,
-            detail: String(decoding: packet.detail.bytes, as: UTF8.self)
+            detail: String(decoding: packet.detail.bytes, as: UTF8.self),
+            input: packet.input
         )
+        guard packet.isOfSeveralInputs else { return add(row, to: &text) }
+        if let earlier = packet.earlierRecording {
+            confirm(frame: earlier.frame, in: packet.input)
+        } else {
+            pending.append(row)
+        }
+        while let first = pending.first, packet.time - first.time > Self.flight || pending.count > Self.pendingLimit {
+            settle(pending.removeFirst(), to: &text)
+        }
+    }
+
+    private mutating func confirm(frame: Int, in input: Int) {
+        var (low, high) = (pending.startIndex, pending.endIndex)
+        while low < high {
+            let middle = (low + high) / 2
+            if pending[middle].frame < frame { low = middle + 1 } else { high = middle }
+        }
+        guard low < pending.endIndex, pending[low].frame == frame, pending[low].input != input else { return }
+        pending[low].isConfirmed = true
+        guard witnesses.count < Self.pendingLimit else { return }
+        witnesses[[pending[low].source, pending[low].destination], default: []].formUnion([input, pending[low].input])
+    }
+
+    /// A packet is lost if the capture at the other end has shown others of these hosts, and was still recording.
+    private mutating func settle(_ row: Row, to text: inout TextBuffer) {
+        var row = row
+        let others = witnesses[[row.source, row.destination]]?.subtracting([row.input]) ?? []
+        let isForAll = row.destination.map { SequenceColumns.isGroupAddress($0, nodes) } ?? true
+        // The copies of an ICMP error are not matched.
+        row.isLost =
+            !row.isConfirmed && !isForAll && "\(row.message)" != "icmp"
+            && others.contains { lastTimes[$0] ?? 0 > row.time + Self.pause }
+        add(row, to: &text)
+    }
+
+    private mutating func add(_ row: Row, to text: inout TextBuffer) {
         if hasBegun { return draw(row, to: &text) }
         waiting.append(row)
         if waiting.count >= Self.lookAhead { pause(to: &text) }
@@ -86,7 +138,10 @@ public struct SequenceRenderer: PacketRenderer {
         waiting = []
     }
 
-    public mutating func end(to text: inout TextBuffer) { pause(to: &text) }
+    public mutating func end(to text: inout TextBuffer) {
+        while let row = pending.popFirst() { settle(row, to: &text) }
+        pause(to: &text)
+    }
 
     // MARK: Columns
 
@@ -137,7 +192,7 @@ public struct SequenceRenderer: PacketRenderer {
         let place = Self.flushRight("\(row.frame)", 7) + Self.flushRight(seconds, 13) + "  "
         let (arrow, isFull) = arrow(for: row)
         // The message's name goes on the arrow if it fits.
-        var caption = pen.text(isFull ? row.detail : "\(row.message) \(row.detail)")
+        var caption = pen.text((row.isLost ? "lost: " : "") + (isFull ? row.detail : "\(row.message) \(row.detail)"))
         let rest = width - max(Self.placeWidth, place.count) - arrow.count - 1
         if caption.count > rest {
             let ellipsis = pen.text("…")
@@ -168,8 +223,8 @@ public struct SequenceRenderer: PacketRenderer {
         for column in 0..<columns.count where (left + 1..<right).contains(center(column)) {
             cells[center(column)] = pen.crossing
         }
-        if isForAll || to.map({ $0 < from }) == true { cells[left] = pen.leftHead }
-        if isForAll || to.map({ $0 > from }) == true { cells[right] = pen.rightHead }
+        if isForAll || to.map({ $0 < from }) == true { cells[left] = row.isLost ? pen.lost : pen.leftHead }
+        if isForAll || to.map({ $0 > from }) == true { cells[right] = row.isLost ? pen.lost : pen.rightHead }
         cells[center(from)] = pen.sender
         // The name goes next to the sender, so that it hides no other lifeline if possible.
         let name = " \(row.message) "
@@ -185,10 +240,11 @@ public struct SequenceRenderer: PacketRenderer {
 /// The characters that a diagram is drawn with.
 private struct Pen {
     let isUnicode: Bool
-    let life, line, dashed, crossing, sender, leftHead, rightHead: Character
+    let life, line, dashed, crossing, sender, leftHead, rightHead, lost: Character
 
     init(_ characters: SequenceRenderer.Characters) {
         isUnicode = characters == .unicode
+        lost = isUnicode ? "✕" : "x"
         (life, line, dashed, crossing) = isUnicode ? ("│", "─", "╌", "┼") : ("|", "-", ".", "+")
         (sender, leftHead, rightHead) = isUnicode ? ("●", "◀", "▶") : ("o", "<", ">")
     }
