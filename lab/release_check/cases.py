@@ -33,12 +33,10 @@ PACKAGED = f"{PACKAGE_IF_ANY} {OUTPUT}"
 COROSYNC2 = (Need.RINGBRIDGE_DAEMON,)
 RHEL6 = (Need.RINGBRIDGE_RHEL6,)
 FIXTURE_FIGURES = r"(?P<passed>\d+) passed, (?P<failed>\d+) failed, (?P<skipped>\d+) skipped"
-OUTAGE_FIGURES = ".*?".join(
-    rf"{source}:\s+right: (?P<{source}_right>\d+) of (?P<{source}_outages>\d+)"
-    rf".*?one cause only: (?P<{source}_named>\d+)"
-    rf".*?critical finding: (?P<{source}_false>\d+) of (?P<{source}_reports>\d+)"
-    rf".*?that warn: (?P<{source}_alarms>\d+) of (?P<{source}_healthy>\d+)"
-    for source in ("packets", "logs", "both")
+OUTAGE_FIGURES = (
+    r"all the evidence: (?P<right>\d+) right, (?P<undecided>\d+) undecided, \d+ wrong of (?P<outages>\d+)"
+    r".*?wrong: (?P<wrong>\d+) of (?P<reports>\d+).*?with a false fact: (?P<false>\d+)"
+    r".*?healthy cluster: (?P<alarms>\d+) of (?P<healthy>\d+)"
 )
 
 
