@@ -128,7 +128,7 @@ package struct Faults {
         let clashes = strong.filter { $0.causes == [.duplicateNodeID] || $0.causes == [.foreignCluster] }
         var faults: [Fault] = []
         for (host, own) in absences {
-            let series = own.filter { $0.length ?? .max < 2 * timeouts.token }.runs {
+            let series = own.filter { $0.isPause && $0.length ?? .max < 2 * timeouts.token }.runs {
                 $1.since - $0[$0.count - 1].since < timeouts.onset
             }
             .filter { $0.count >= Self.overloadPauses }
@@ -156,7 +156,13 @@ package struct Faults {
                 let wasPaused = own.contains {
                     $0.isPause && $0.since <= absence.since && $0.until ?? .max >= absence.earliest && $0.length == nil
                 }
-                if isReset, wasLost && !absence.isMissed || wasPaused {
+                // Pacemaker's messages know a node by a name that the capture may not tie to its id.
+                let isFencedByName =
+                    isReset
+                    && ledger.events.from(absence.earliest - ClockTime.slack, by: \.time).prefix {
+                        $0.time <= absence.earliest + ClockTime.slack
+                    }.contains { $0.kind == .fenced && $0.host.isName }
+                if isReset, wasLost && !absence.isMissed || wasPaused || isFencedByName {
                     fault = Fault(.fence, [.symptom], of: [host], from: absence.since, until: fault.until, "")
                 }
                 // corosync aborts when its ring has a node id twice.

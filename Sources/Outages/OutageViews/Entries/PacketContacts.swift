@@ -208,7 +208,8 @@ package struct PacketContacts {
         let (asker, target, link) = (roster[route.source], roster[route.destination], roster.link(of: route.source))
         var contacts: [Contact] = []
         func add(_ state: Contact.State, by counts: LinkWatch.Counts) {
-            for (pings, answer) in counts.silences where Self.isFailure(pings) {
+            for (pings, answer) in counts.silences
+            where Self.isFailure(pings) && (counts.number != nil || answer == nil || views.hasRhythm(pings)) {
                 // knet sends data only over links that are up. So these unreadable packets were taken for pings wrongly.
                 let late = pings.last.time - min(Span.second, pings.duration / 4)
                 let carriers = [route, route.reversed].count { analysis.traffic.lastData(of: $0) > late }

@@ -157,7 +157,9 @@ struct PacketEvents {
                 gathering.map { $0.time <= sign + timeouts.token + 2 * views.pulse } == true
                     || tokens.certain(sign + DaemonTime.reaction / 2, min(gap.until.time, sign + timeouts.token)) != nil
             }
-            if !views.isReadable, isAwaited == false, let before = gap.before, let burst = burst(around: before) {
+            if !views.isReadable, isAwaited == false, let before = gap.before, let burst = burst(around: before),
+                burst.time <= (refusal ?? burst).time + Self.briefRing
+            {
                 let text = "packet sizes show a new ring right after the last packet of \(name), without a timeout"
                 events.append(NodeEvent(.left, of: host, Sighting(burst), text).after(before.time))
             }
@@ -281,7 +283,8 @@ struct PacketEvents {
             let asked = Spells(
                 merging: peers.map { view.packets(views.hasHeartbeat ? .all : .tokens, from: $0, to: host) }
             )
-            let shortest = views.hasHeartbeat ? views.longestPause : 1500 * Span.millisecond
+            // A node ignores the copies of a token until it resends its own, after a quarter of the timeout.
+            let shortest = views.hasHeartbeat ? views.longestPause : max(1500 * Span.millisecond, timeouts.token / 3)
             return attempts.gaps(of: shortest, within: view.coverage).compactMap { gap in
                 let (from, until) = (gap.from.time, gap.until.time)
                 let isCalled = peers.contains { peer in
@@ -402,6 +405,9 @@ struct PacketEvents {
 }
 
 extension HostViews {
+    /// Whether unreadable packets are as far apart as pings. Messages of the same size come in bursts.
+    func hasRhythm(_ pings: Period) -> Bool { pings.duration >= Int64(pings.count - 1) * pulse / 4 * 3 }
+
     /// The time between two tokens is a node's own only if both were recorded there, or on a switch. knet holds a token
     /// back while a link is down, and the kernel while it waits for ARP.
     var tokenPauses: [TokenWatch.Pause] {

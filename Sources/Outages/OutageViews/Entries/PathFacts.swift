@@ -148,7 +148,8 @@ struct PathFacts {
         var lost = counts.closedSilences.all.filter { pings, end in
             // The end of a long message can have the size of a ping, but not its rhythm.
             let isOnTime = counts.number != nil || (end?.time ?? .max) - pings.last.time >= interval - interval / 8
-            return isOnTime && pings.first.time > counts.firstPong?.time ?? .max
+            return isOnTime && (counts.number != nil || views.hasRhythm(pings))
+                && pings.first.time > counts.firstPong?.time ?? .max
         }.map(\.pings.first)
         // Without the key, a ping is now and then taken for a pong.
         if counts.number == nil, counts.pings - counts.pongs < 2 { return [] }
