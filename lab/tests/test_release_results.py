@@ -11,7 +11,8 @@ from pathlib import Path
 from unittest import mock
 
 from lab.harness import REPOSITORY, LaboratoryError
-from lab.outages.judge.figures import Figures
+from lab.outages.judge.figures import EVERYTHING, Figures
+from lab.outages.judge.verdict import Grade
 from lab.release_check import evidence, product, results, selection
 from lab.release_check.cases import OUTAGE_FIGURES, all_cases
 from lab.release_check.claims import CLAIMS, GATE, STATED_FAILURES
@@ -69,8 +70,10 @@ class TrackedFileTests(unittest.TestCase):
         self.assertEqual([name for name, words in STATED_FAILURES.items() if not words or words not in limits], [])
 
     def test_the_outage_judges_figures_are_read(self):
-        text = "".join(f"{source}:\n{Figures(reports=5)}\n" for source in ("packets", "logs", "both"))
-        self.assertEqual(re.search(OUTAGE_FIGURES, text, re.DOTALL)["both_reports"], "5")
+        figures = Figures()
+        figures.add(EVERYTHING, Grade.RIGHT, has_false_fact=True, is_healthy=False)
+        found = re.search(OUTAGE_FIGURES, str(figures), re.DOTALL)
+        self.assertEqual([found[name] for name in ("right", "wrong", "reports", "false")], ["1", "0", "1", "1"])
 
 
 class RowTests(unittest.TestCase):
