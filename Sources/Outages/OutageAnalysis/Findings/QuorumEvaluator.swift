@@ -62,7 +62,7 @@ struct QuorumEvaluator {
     /// Returns the consequences of the next ring. `mayBeSplit` is whether the nodes that it has dropped may still run.
     mutating func process(_ ring: Ring, mayBeSplit: Bool) -> [Consequence] {
         // Kernel cman states its quorum, and duplicate node ids make votes unreliable.
-        guard ring.isAgreed, ledger.transport != .cman, ledger.facts(.sharedNodeID).isEmpty,
+        guard ring.isAgreed, ring.id != nil || ledger.transport != .cman, ledger.facts(.sharedNodeID).isEmpty,
             ledger.facts(.strangers).isEmpty
         else { return [] }
         var result: [Consequence] = []

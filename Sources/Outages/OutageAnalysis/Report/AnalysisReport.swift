@@ -485,6 +485,19 @@ extension CaptureAnalysis {
                 )
             )
         }
+        // The recording can end before the remaining members confirm a departure.
+        if let last = legacy.views.last {
+            let late = legacy.departures.filter {
+                $0.moment.frame > last.moment.frame && last.members.contains($0.node)
+            }
+            if let moment = late.last?.moment {
+                let gone: Set<UInt32> = Set(late.map { $0.node })
+                let members: [UInt32] = last.members.filter { !gone.contains($0) }
+                result.append(
+                    MembershipEntry(moment: moment, ring: "?", members: members, joined: [], left: gone.sorted())
+                )
+            }
+        }
         for view in legacy.views {
             let members = Set(view.members)
             let before = Set(view.previous)
