@@ -311,8 +311,10 @@ def compare(old: Exchange, new: Exchange) -> Iterator[str]:
         yield f"{missing} is missing or out of order in {new.listed}"
     # Variables that the release did not set are left out.
     known = {name for call in old.hooks for name in re.findall(r" (RINGBRIDGE_\w+)=", call)}
-    calls = [re.sub(r" (RINGBRIDGE_\w+)=\S*", lambda match: match[0] * (match[1] in known), call) for call in new.hooks]
-    harmless = (*QUERIES, "serving ")
+    variable = re.compile(r" (RINGBRIDGE_\w+)=[^ ]*")
+    calls = [variable.sub(lambda match: match[0] * (match[1] in known), call) for call in new.hooks]
+    # The shipped hook `serving` calls `check_service`.
+    harmless = (*QUERIES, "serving ", "check_service ")
     changes = [[call for call in hooks if not call.startswith(harmless)] for hooks in (old.hooks, calls)]
     rest = iter(calls)
     if changes[0] != changes[1] or not all(call in rest for call in old.hooks):
