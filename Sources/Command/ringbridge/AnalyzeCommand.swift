@@ -190,6 +190,9 @@ struct AnalyzeCommand: ParsableCommand {
         if let failure, groups.count == 1, analysis.recording.packets == 0, log.hosts.isEmpty, !canReadAgain {
             throw failure
         }
+        if failure == nil, analysis.recording.packets == 0, log.hosts.isEmpty, try logs.period() != .min...(.max) {
+            throw ValidationError("the input has nothing between --log-since and --log-until, which are in UTC")
+        }
         var damage = failure as? CaptureError
         if let copy = found.first(where: { $0.path == damage?.path }) { damage?.path = copy.name }
         if let damage { log.skipped.append("a capture was read only in part: \(damage)") }

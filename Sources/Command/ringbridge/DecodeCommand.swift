@@ -75,10 +75,10 @@ struct DecodeCommand: ParsableCommand {
         }
         let bridge = try configuration.map { try CapturedBridge(contentsOf: $0) }
         let keys = try keys.load() + (bridge?.keys ?? [])
-        let offsets =
-            output.format == .sequence || output.statistics.contains(where: \.needsAlignedClocks)
-            ? input.clockOffsets() : []
-        var input = try input.open(offsets: offsets)
+        let isAligned = output.format == .sequence || output.statistics.contains(where: \.needsAlignedClocks)
+        let opened = try isAligned ? input.openAligned() : (input: input.open(), offsets: [])
+        var input = opened.input
+        let offsets = opened.offsets
         defer { input.finish() }
         let crossing = output.crossingOptions.map {
             CrossingOutput(

@@ -3,6 +3,7 @@ import Captures
 import Crossing
 import Glibc
 import LinuxRuntime
+import OutageViews
 
 /// The options that select the source of packets.
 struct PacketInput: ParsableArguments {
@@ -92,8 +93,13 @@ struct PacketInput: ParsableArguments {
         if let snapLength, snapLength < 0 { throw ValidationError("-s needs a number of 0 or more") }
     }
 
-    /// What aligns the clocks of several files. This reads the beginning of each.
-    func clockOffsets() -> [Int64?] { paths.count > 1 ? ClockAlignment.offsets(of: paths) : [] }
+    /// Opens the files on one clock, and returns what was added to the times of each capture.
+    func openAligned() throws(CaptureError) -> (input: OpenedInput, offsets: [Int64?]) {
+        let files = CaptureFiles(paths)
+        // The rotated files of one host share no packet, and must not be aligned with each other.
+        guard files.groups.count == paths.count else { return (opened(files.open().source), files.offsets) }
+        return (try open(offsets: files.offsets), files.offsets)
+    }
 
     private var showsProgress: Bool { progress ?? (isatty(STDERR_FILENO) == 1 && isatty(STDOUT_FILENO) == 0) }
 

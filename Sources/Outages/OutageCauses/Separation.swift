@@ -18,6 +18,8 @@ struct Separation {
     /// When the first break was noticed, and until when nothing else had happened to their hosts.
     private let since: Int64
     private let end: Int64
+    /// When each end of a break next stopped running, even if it is not at fault.
+    private let absences: [Host: Int64]
     /// The hosts whose start the breaks follow.
     private let restarted: Set<Host>
 
@@ -44,6 +46,7 @@ struct Separation {
         since = breaks.map(\.since).min() ?? 0
         let last = breaks.map { $0.isOpen ? ledger.end.time : $0.until }.max() ?? 0
         end = max(since, (location.involved.compactMap(nextAbsence) + [last]).min() ?? last)
+        absences = Set(breaks.flatMap(\.pair.hosts)).reduce(into: [:]) { $0[$1] = nextAbsence($1) }
     }
 
     private var isLossy: Bool {
@@ -259,6 +262,8 @@ struct Separation {
     // MARK: Directions
 
     private func passage(of own: Break) -> Passage? {
+        // A host whose daemon has ended answers nothing, even once the network is repaired.
+        let end = max(own.since, (own.pair.hosts.compactMap { absences[$0] } + [self.end]).min() ?? self.end)
         let contacts = ledger.contacts(of: own.pair, own.since, end)
         func has(_ state: Contact.State, from host: Host) -> Bool {
             // A host whose packets get lost soon lacks the hardware address for its answers.

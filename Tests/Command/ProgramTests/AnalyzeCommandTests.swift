@@ -126,6 +126,11 @@ import Testing
         #expect(first.severity == "critical" && first.candidates == ["partition"])
     }
 
+    @Test func aCrashDuringAnIsolationMakesItNoFaultOfOneDirection() throws {
+        let alarms = try Self.report("analyze isolation-then-crash").alarms
+        #expect(alarms.map(\.candidates) == [["node-isolated"], ["daemon-died"]] && alarms.map(\.nodes) == [[4], [2]])
+    }
+
     @Test func twoLossesBlameNoBystander() throws {
         let alarms = try Self.report("analyze two-losses/logs --config two-losses/corosync.conf").alarms
         #expect(

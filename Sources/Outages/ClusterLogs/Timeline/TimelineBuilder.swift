@@ -94,7 +94,8 @@ struct TimelineBuilder {
     mutating func build() throws(LogError) -> ClusterLog {
         guard !hosts.isEmpty else {
             guard captures.isEmpty else { return completed(ClusterLog()) }
-            throw LogError((["the input has no log lines"] + remarks.prefix(3)).joined(separator: "; "))
+            let remedy = "pass a corosync.conf with --config, and a key with --key"
+            throw LogError((["the input has no log lines"] + remarks.prefix(3) + [remedy]).joined(separator: "; "))
         }
         for node in settings.zoneOfNode.keys.sorted() where !hosts.indices.contains(where: { isCalled($0, node) }) {
             throw LogError("--log-zone names \(node), but the logs are of \(names.joined(separator: ", "))")
@@ -138,7 +139,10 @@ struct TimelineBuilder {
         }
         log.hosts.removeAll { $0.first > $0.last }
         guard !log.hosts.isEmpty else {
-            throw LogError("the logs have no line between --log-since and --log-until, which are in UTC")
+            let fact = "the logs have no line between --log-since and --log-until, which are in UTC"
+            guard !captures.isEmpty else { throw LogError(fact) }
+            skipped.append(fact)
+            return completed(ClusterLog())
         }
         // The sort is stable, so lines of one file with the same time keep their order.
         log.events.sort { $0.time < $1.time }

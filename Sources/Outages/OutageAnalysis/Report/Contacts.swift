@@ -235,6 +235,7 @@ struct LedgerReport {
             let arriving = Set(
                 ledger.contacts(of: own.pair, after, max(after, own.until - ledger.timeouts.linksUp)).filter {
                     $0.state == .arrived && $0.link == own.link && $0.since.time <= after
+                        && ledger.ran($0.to, after, max(after, own.until - ledger.timeouts.linksUp))
                 }.map(\.from)
             )
             let direction =
@@ -297,11 +298,13 @@ struct LedgerReport {
         var wording = diagnosis.wording
         wording.showsNames = false
         for ring in ledger.rings where ring.members.count > 1 || !ring.left.isEmpty {
-            add(
-                ring.left.isEmpty ? "formed a ring" : "went on without \(wording.hosts(ring.left))",
-                of: ring.members,
-                ring.sighting
-            )
+            // Rings that follow each other closely have different members, so only the reports of one are merged.
+            let fact = ring.left.isEmpty ? "formed a ring" : "went on without \(wording.hosts(ring.left))"
+            let (members, time) = (ring.members.sorted(), ring.sighting.time)
+            guard latest.updateValue(time, forKey: [fact, members]).map({ time - $0 > DaemonTime.stop }) ?? true else {
+                continue
+            }
+            entries.append(Entry(from: time, until: nil, hosts: members, fact: fact, source: ring.sighting.source))
         }
         return entries
     }

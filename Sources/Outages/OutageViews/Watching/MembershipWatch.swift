@@ -183,7 +183,10 @@ package struct MembershipWatch {
         if state.joins?.extend(to: now) == nil { state.joins = Period(now) }
         state.proposal = facts.processors.filter { !failed.contains($0) }
         if gathering == nil { gathering = now }
-        if let first, changes.all.isEmpty, packet.ringSequence(.join) == first.id.sequence {
+        if let first, changes.all.isEmpty, packet.ringSequence(.join) == first.id.sequence,
+            // Nodes that have just started have the same sequence number. Since corosync 3, the lowest id names a ring.
+            packet.dialect != .corosync3 || sender >= first.id.representative
+        {
             // A node that has been heard would have been in the ring with its packets.
             widenFirst(by: [sender] + failed.filter { nodeStates[$0] == nil })
         }
