@@ -178,6 +178,7 @@ struct DemoFiles {
             totem:
               \(ring.hasCman ? "clusterConf: ring-cluster.conf" : "corosyncConf: corosync.conf")
               dialect: \(ring.rawValue)
+              withoutCheckpoints: true
               addresses:
             \(Self.names.enumerated().map { "    \($0.element): \(totemAddress($0.offset + 1))" }.joined(separator: "\n"))
             state: bridge.state

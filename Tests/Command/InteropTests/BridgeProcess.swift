@@ -31,7 +31,9 @@ final class BridgeProcess: Sendable {
         let settings = """
             cluster: \(MixedCluster.name)
             legacy: { clusterConf: cluster.conf, interface: eth0, addresses: { \(addresses) }, timers: \(timers) }
-            totem: { corosyncConf: bridge-corosync.conf, dialect: \(dialect), interface: eth0, secondInterface: eth0 }
+            totem:
+              { corosyncConf: bridge-corosync.conf, dialect: \(dialect), interface: eth0, secondInterface: eth0,
+                withoutCheckpoints: true }
             ports: { 11: { group: clvmd, mapping: raw } }
             manageAddresses: true
             state: \(files)/bridge.state

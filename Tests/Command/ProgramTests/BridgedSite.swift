@@ -83,7 +83,7 @@ final class BridgedSite {
         return """
             cluster: alpha
             legacy: { clusterConf: cluster.conf, addresses: { \(addresses) }, timers: \(Self.timers) }
-            totem: { corosyncConf: corosync.conf, dialect: \(pair.dialect) }
+            totem: { corosyncConf: corosync.conf, dialect: \(pair.dialect), withoutCheckpoints: true }
             state: bridge.state
             admin: bridge.sock
             """
