@@ -57,15 +57,39 @@ package enum Secrets {
     }
 
     package static func masked(_ text: String) -> String {
-        let marked = text.utf8.contains {
-            $0 <= UInt8(ascii: " ") || $0 == UInt8(ascii: "=") || $0 == UInt8(ascii: ":")
-        }
+        let marked = mayHaveMarker(text)
         // A known value may have spaces, of which a marker would hide only the first word.
         let values = knownValues
         var result = values.filter { $0.count >= distinctLength || $0.contains(" ") }.reduce(text, hiding)
         if marked { result = maskingMarked(result) { _ in } }
         // A short one may be spelled like a marker.
         return values.filter { $0.count < distinctLength }.reduce(result, hiding)
+    }
+
+    /// By their first byte. Each rule of `maskingMarked` needs one of these, and a new rule must add its own.
+    private static let clues: [[[UInt8]]] = {
+        let programs = options.keys.map(String.init) + families.map(\.key) + oracleTools.map(String.init)
+        let words = names + programs + ["pass", "auth", "identified", "--stdin", "://", "%"]
+        let groups = Dictionary(grouping: words.map { $0.utf8.map(folded) }) { $0[0] }
+        return (UInt8.min...UInt8.max).map { groups[$0] ?? [] }
+    }()
+
+    /// As `isSecret` compares names.
+    private static func folded(_ byte: UInt8) -> UInt8 {
+        let isCapital = (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte)
+        return isCapital ? byte | 0x20 : byte == UInt8(ascii: "-") ? UInt8(ascii: "_") : byte
+    }
+
+    /// Spares most lines of a log the work on characters.
+    static func mayHaveMarker(_ text: String) -> Bool {
+        let bytes = text.utf8.map(folded)
+        guard bytes.contains(where: { $0 <= UInt8(ascii: " ") || $0 == UInt8(ascii: "=") || $0 == UInt8(ascii: ":") })
+        else { return false }
+        let clues = clues
+        return bytes.indices.contains { index in
+            // The lower case of another character can be an ASCII letter.
+            bytes[index] >= 0x80 || clues[Int(bytes[index])].contains { bytes[index...].starts(with: $0) }
+        }
     }
 
     private static func hiding(in text: String, _ value: String) -> String {
@@ -84,7 +108,7 @@ package enum Secrets {
     }
 
     /// Hides what follows a marker, and passes each such part to `found`.
-    private static func maskingMarked(_ text: String, found: (Substring) -> Void) -> String {
+    static func maskingMarked(_ text: String, found: (Substring) -> Void) -> String {
         let words = text.split(whereSeparator: \.isWhitespace)
         var line = Line(words)
         var result = ""

@@ -1,6 +1,7 @@
 import EngineKit
-import Masking
 import Testing
+
+@testable import Masking
 
 @Suite struct SecretsTests {
     /// `%` stands for the secret.
@@ -16,6 +17,27 @@ import Testing
         "--wsrep_sst_auth=% --datadir=/d", "mysqladmin -u root password % -v", "DBPASS=% backup",
         "ipmitool user set password 2 % 20", "fence_apc_snmp -P % -o on",
     ]
+
+    @Test(arguments: UInt64(0)..<4) func aTextWithoutAClueHasNoSecret(seed: UInt64) {
+        var random = RandomSource(seed: seed)
+        let plain = "set echo by value @value user username crm_resource -v -p -P -a -w --update a/b x 7 ' \" && a1"
+        let telling =
+            "PASS --api-key Authorization Identified masterauth --stdin chpasswd cibsecret ipmitool sqlplus"
+            + " mysqldump fence_ilo redis-cli _KG ?token http://a:b@c a%b (using"
+        let (common, rare) = (plain.split(separator: " "), telling.split(separator: " "))
+        var spared = 0
+        for _ in 0..<1000 {
+            let words = (0..<6).map { _ in
+                let word = (Int.random(in: 0..<6, using: &random) == 0 ? rare : common).randomElement(using: &random)
+                return "\(word ?? "")\([" ", " ", "=", ": "].randomElement(using: &random) ?? "")"
+            }
+            let text = words.joined()
+            guard !Secrets.mayHaveMarker(text) else { continue }
+            spared += 1
+            #expect(Secrets.maskingMarked(text) { _ in } == text)
+        }
+        #expect(spared > 200)
+    }
 
     @Test(arguments: 1...10 as ClosedRange<UInt64>) func onlyTheSecretIsReplaced(seed: UInt64) {
         var random = RandomSource(seed: seed)
