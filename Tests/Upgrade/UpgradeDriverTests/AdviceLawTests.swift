@@ -27,6 +27,8 @@ import Testing
                 guard let match = line.firstMatch(of: /^  (n\d(?:(?:, | and )n\d)*): .*?run `([^`]+)`/) else {
                     continue
                 }
+                // The driver's own commands are for the workstation.
+                guard !match.2.hasPrefix("ringbridge ") else { continue }
                 for node in match.1.matches(of: /n\d/) { run(match.2, on: String(node.0)) }
             }
             if let match = text.firstMatch(of: /Boot (n\d) without cman/) {
@@ -54,7 +56,12 @@ import Testing
                 _ = cluster.oldSide.make(.enable(service: words[2], on: words.last), on: node)
             case ("/etc/init.d/cman", "start"), ("/etc/init.d/ccsd", "start"):
                 #expect(!node.isNew, "\(log)")
-                cluster.oldSide.join(node)
+                // A node that is alone starts whatever its own cluster.conf has.
+                if cluster.oldSide.members.isEmpty {
+                    cluster.oldSide.reboot([node])
+                } else {
+                    cluster.oldSide.join(node)
+                }
             case ("systemctl", "start"): _ = cluster.exchange(.change(.start([.pacemaker])), with: [name])
             case ("crm_resource", _):
                 #expect(node.units.contains(.pacemaker), "\(log)")
@@ -143,6 +150,8 @@ import Testing
             texts.append(outcome.text)
             let hasActed = reader.act(on: outcome.exitStatus == 0 ? "" : outcome.text)
             var next = outcome.firstAdvice ?? line
+            // A node's rollback is only the alternative to a repair.
+            if hasActed, outcome.text.contains("\nOtherwise: ") { next = line }
             // Whatever a script passes for a lost node applies once.
             if outcome.firstAdvice == nil { next.replace(/\ --(confirm-fenced|fence) n\d/, with: "") }
             if outcome.outcome == .upgraded { next = "finish plan" }

@@ -151,8 +151,11 @@ extension CmanMethod {
                 : "No old node may run \(service.name), so only its handover can bring it back."
         }
         // The node that ran it has its local files.
-        let node = history.lastNode(of: service.name).flatMap { hosts.contains($0) ? $0 : nil } ?? anyHost
-        let isMoving = state.journal.relocations[service.name] != nil || mayBeMoving(service.name)
+        let home = history.lastNode(of: service.name).flatMap { hosts.contains($0) ? $0 : nil }
+        let node = home ?? anyHost
+        // The stop of a node moves no service that has last run on another one.
+        let isBystander = driver.currentStep?.step == .stop && home != nil
+        let isMoving = state.journal.relocations[service.name] != nil || mayBeMoving(service.name) && !isBystander
         guard !isNew else {
             guard !isMoving, let report = sides.cluster.nodesWithDC().first?.report, sides.cluster.failedStops.isEmpty
             else { return nil }
