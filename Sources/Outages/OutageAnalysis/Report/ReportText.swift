@@ -225,8 +225,10 @@ extension AnalysisReport {
             numbers: [0, 1]
         )
         for entry in members {
+            // A ring that only the logs show has no frame.
+            let frame = entry.frame == 0 ? "" : "\(entry.frame)"
             let row = [
-                Wording.decimal(entry.at, digits: 3), "\(entry.frame)", entry.ring, list(entry.members),
+                Wording.decimal(entry.at, digits: 3), frame, entry.ring, list(entry.members),
                 list(entry.joined), list(entry.left), entry.ringInLogs ?? "",
             ]
             table.add(Array(row.prefix(columns)))

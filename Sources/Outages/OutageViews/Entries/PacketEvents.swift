@@ -169,7 +169,8 @@ struct PacketEvents {
                 events.append(event)
             }
             if !gap.isOpen, refusal != nil {
-                events.append(NodeEvent(.started, of: host, Sighting(gap.until), "\(name) sent again"))
+                let text = gap.before == nil ? "\(name) began to send" : "\(name) sent again"
+                events.append(NodeEvent(.started, of: host, Sighting(gap.until), text))
             } else if !gap.isOpen,
                 gap.before == nil || events.last?.kind == .left && events.last?.earliest == gap.from.time
             {
