@@ -43,10 +43,10 @@ extension BridgedScenario {
             circumstances.ring = seen.ring
             for member in document.legacy.natives {
                 guard let (hello, age) = seen.hellos[member.id] else { continue }
-                if age <= Sightings.memory(under: CmanTimers()) {
+                if age <= Sightings.memory(under: seen.timers) {
                     circumstances.legacyViews[member.id] = Sightings.View(hello)
                 }
-                circumstances.noteSilence(age, of: member.id, helloPeriod: CmanTimers().hello)
+                circumstances.noteSilence(age, of: member.id, helloPeriod: seen.timers.hello)
             }
             return UpgradeAdvice(document, circumstances).problems.isEmpty
         }

@@ -107,16 +107,18 @@ package final class BridgedCluster {
         transport: RingTransport.Kind,
         generation: TotemGeneration,
         profile: CmanConfiguration.Profile,
+        timers: SiteTimers? = nil,
         seed: UInt64
     ) {
         let machines = 0..<legacy + totem
-        let setup = BridgedSetup(
+        var setup = BridgedSetup(
             cluster: "alpha",
             nodes: machines.map { (UInt32($0 + 1), "node\($0 + 1)", 1) },
             transport: transport,
             generation: generation,
             profile: profile
         )
+        if let timers { (setup.bridge.legacy.timers, setup.bridge.totem.timers) = (timers.legacy, timers.ring) }
         self.init(setup, isLegacy: machines.map { $0 < legacy }, seed: seed)
     }
 
@@ -203,7 +205,11 @@ package final class BridgedCluster {
         // `ringbridge status` recognises a stopped process by the age of its answer.
         guard let bridge, !network.isPaused(2 * count) else { return }
         let now = network.now
-        var seen = BridgeObservation(status: bridge.status(at: now), ring: bridge.ringDoubts(at: now))
+        var seen = BridgeObservation(
+            status: bridge.status(at: now),
+            ring: bridge.ringDoubts(at: now),
+            timers: setup.bridge.legacy.timers
+        )
         for id in nodeIDs {
             seen.hellos[id] = bridgeHost?.lastHellos[Self.legacyEndpoint(id).address].map { ($0.hello, now - $0.time) }
         }

@@ -11,7 +11,14 @@ public enum BridgedFamilies {
     }
 
     public static let all: [BridgedScenario] =
-        withCorosync3 + withOthers + withKernels + [withStreams] + withRestarts + [withChanges]
+        withCorosync3 + withOthers + withKernels + [withStreams] + withRestarts + [withChanges, withTimers]
+
+    /// Faults of the bridge beside kernels whose timers differ from seed to seed.
+    private static let withTimers: BridgedScenario = {
+        var scenario = kernels("timers", crashes: 0)
+        scenario.drawsTimers = true
+        return scenario
+    }()
 
     /// An administrator's changes amid faults of the bridge. The programs say little, because a message that waits
     /// would hold the change back.

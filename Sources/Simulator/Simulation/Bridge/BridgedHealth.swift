@@ -1,12 +1,15 @@
 import Bridging
+import CmanNode
 import CmanWire
 import EngineKit
 import Sides
+import TotemNode
 
 /// What the bridge knows at one moment.
 package struct BridgeObservation: Sendable {
     package var status: BridgeStatus
     package var ring: RingDoubts
+    package var timers: CmanTimers
     /// The last HELLO from each node.
     package var hellos: [UInt32: (hello: CmanHello, age: Interval)] = [:]
 }
@@ -34,11 +37,15 @@ extension BridgedCluster {
         let delays = slowDeliveries
         var refusals: (count: UInt64, grown: Instant?) = (0, nil)
         var wronglyHealthySince: Instant?
+        var previous = Instant.zero
         for sample in statusSamples {
+            // A paused bridge is not sampled, and may have refused a message just before its pause.
+            let change = min(sample.time, previous + .seconds(1))
+            previous = sample.time
             let refused = sample.seen.status.counters.refused
             let count = SideID.allCases.reduce(0) { $0 + refused[$1].values.reduce(0, +) }
             // A new process counts from zero.
-            if count != refusals.count { refusals = (count, count > refusals.count ? sample.time : nil) }
+            if count != refusals.count { refusals = (count, count > refusals.count ? change : nil) }
             let hasRefused = refusals.grown.map { sample.time - $0 < Self.messageTolerance } ?? false
             let delay = delays.first { $0.overdue.contains(sample.time) }
             guard hasRefused || delay != nil || sample.isSplit, isHealthy(sample.seen) else {
@@ -57,6 +64,8 @@ extension BridgedCluster {
 
     /// Messages that reached a legacy member long after the ring had delivered them to their sender.
     private var slowDeliveries: [(label: MessageLabel, overdue: Range<Instant>)] {
+        // The bridge cannot tell a lost token from one that an idle ring holds.
+        let tolerance = max(Self.messageTolerance, setup.bridge.totem.timers.hold * 2)
         var found: [(label: MessageLabel, overdue: Range<Instant>)] = []
         for process in history.processes where process.host < count {
             var seen: Set<MessageLabel> = []
@@ -64,7 +73,7 @@ extension BridgedCluster {
                 guard case .delivered(let label, _, _) = record.fact, seen.insert(label).inserted,
                     let ordered = orderedOnRing[label]
                 else { continue }
-                let due = ordered + Self.messageTolerance
+                let due = ordered + tolerance
                 if due < record.time { found.append((label, due..<record.time)) }
             }
         }

@@ -36,6 +36,8 @@ public struct BridgedScenario: Scenario {
     var restarts: BridgeRestarts?
     /// Whether an administrator changes votes, expected votes and the version around each fault.
     var changesSettings = false
+    /// Whether each seed has timers of its own.
+    var drawsTimers = false
     /// The behaviour of the legacy proxies. A control changes it, to show that the checks notice.
     package var proxyRules = CmanProfileRules(.ringbridge)
     /// If set, a run fails when this calls the bridge healthy although it is not.
@@ -78,6 +80,11 @@ public struct BridgedScenario: Scenario {
     }
 
     var nodes: Int { legacy + totem }
+
+    private func timers(seed: UInt64) -> SiteTimers? { drawsTimers ? SiteTimers(seed: seed) : nil }
+
+    /// The factor by which a seed's timers lengthen every wait for the cluster.
+    func patience(seed: UInt64) -> Int64 { timers(seed: seed)?.patience ?? 1 }
 
     public func script(seed: UInt64) -> Script<BridgedCommand> {
         var random = RandomSource(seed: seed)
@@ -132,6 +139,7 @@ public struct BridgedScenario: Scenario {
             transport: transport,
             generation: generation,
             profile: profile,
+            timers: timers(seed: seed),
             seed: seed
         )
         cluster.network.tap = tap
@@ -156,20 +164,21 @@ public struct BridgedScenario: Scenario {
 
     public func run(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
         let cluster = play(seed: seed, script: script, tap: tap)
+        let patience = patience(seed: seed)
         if bridgeFaults == nil {
-            cluster.run(for: Self.aftermath)
+            cluster.run(for: Self.aftermath * patience)
             cluster.fence()
-            cluster.run(for: Self.convergenceLimit)
+            cluster.run(for: Self.convergenceLimit * patience)
         } else {
             // Nothing is decided before silent nodes have been noticed. A kernel master that cannot finish gives up
             // after ten restarts.
-            cluster.run(for: Self.stability)
+            cluster.run(for: Self.stability * patience)
             if changesSettings { cluster.repairVersion() }
-            cluster.run(atMost: Self.aftermath * 2) { $0.isWhole }
+            cluster.run(atMost: Self.aftermath * 2 * patience) { $0.isWhole }
             cluster.noteHangingMembers()
             cluster.fence()
-            cluster.run(atMost: Self.convergenceLimit) { $0.isWhole }
-            cluster.run(for: Self.stability)
+            cluster.run(atMost: Self.convergenceLimit * patience) { $0.isWhole }
+            cluster.run(for: Self.stability * patience)
         }
         var violations = [cluster.harm].compactMap { $0 } + cluster.violations + cluster.convergenceViolations()
         let isWhole = violations.isEmpty
