@@ -17,7 +17,9 @@ extension Bridge {
         let mayHaveBound =
             !configuration.traits[side.other].announcesListeners && configuration.ports.contains(port)
             && (target == 0 || natives[side.other][target] != nil)
-        guard mayHaveBound || isHeard(port: port, target: target, on: side.other), !uncarriedPorts[side].contains(port)
+        let mayReturn = configuration.ports.contains(port) && mayJoinBacklog(target, of: sender, on: side.other)
+        guard mayHaveBound || mayReturn || isHeard(port: port, target: target, on: side.other),
+            !uncarriedPorts[side].contains(port)
         else { return }
         interrupt(sender, ports: [port], from: side, at: now, into: &actions)
     }

@@ -82,7 +82,7 @@ extension Bridge {
         let sender = message.source
         let port = message.targetPort
         guard !isHeard(port: port, target: 0, on: toward), natives[side][sender] != nil,
-            configuration.ports.contains(port), hasRecipient(message, on: toward)
+            configuration.ports.contains(port), mayHaveRecipient(message, on: toward)
         else { return false }
         let burst = configuration.limits.burst
         // Asking every member would cost more than forwarding a single message.

@@ -36,13 +36,13 @@ extension Bridge {
             if let receipt { actions.append(.order(.acknowledge(receipt), on: side)) }
             return
         }
-        if !hasRecipient(message, on: toward) {
+        if !mayHaveRecipient(message, on: toward) {
             // The target does not exist, or is a native member of the sender's side and already has the message.
             counters.withoutRecipient[side] += 1
             if let receipt { actions.append(.order(.acknowledge(receipt), on: side)) }
             return
         }
-        if !isHeard(port: message.targetPort, target: message.target, on: toward) {
+        if !isHeard(port: message.targetPort, target: message.target, on: toward), hasRecipient(message, on: toward) {
             counters.withoutListener[side] += 1
         }
         if !interruptedSenders[side].isEmpty { interruptedSenders[side].remove(message.source) }
@@ -72,8 +72,19 @@ extension Bridge {
         return !has(.barriers, side) || isOperational[side] && queues[side][sender]?.isClear != false
     }
 
-    func hasRecipient(_ message: SideMessage, on side: SideID) -> Bool {
+    private func hasRecipient(_ message: SideMessage, on side: SideID) -> Bool {
         message.target == 0 ? !natives[side].isEmpty : natives[side][message.target] != nil
+    }
+
+    /// Whether the absent node `target` could join `side` in time for the waiting messages of `sender`. It must then
+    /// not miss a later one in silence, so that waits too, and is refused only when its turn has come.
+    func mayJoinBacklog(_ target: UInt32, of sender: UInt32, on side: SideID) -> Bool {
+        nodes[target] != nil && natives[side][target] == nil && natives[side.other][target] == nil
+            && queues[side][sender]?.hasUnsent == true
+    }
+
+    func mayHaveRecipient(_ message: SideMessage, on side: SideID) -> Bool {
+        hasRecipient(message, on: side) || mayJoinBacklog(message.target, of: message.source, on: side)
     }
 
     private func refusal(of message: SideMessage, from side: SideID) -> Refusal? {
@@ -83,14 +94,14 @@ extension Bridge {
         if !configuration.ports.contains(message.targetPort) { return .unmappedPort }
         if message.payload.count > configuration.traits[toward].largestPayload { return .tooLarge }
         if configuration.traits[toward].unsafePayloads?.contains(message.payload.count) == true,
-            hasRecipient(message, on: toward)
+            mayHaveRecipient(message, on: toward)
         {
             return .unsafeSize
         }
-        if message.target != 0, natives[toward][message.target] == nil, natives[side][message.target] == nil {
+        if message.target != 0, natives[side][message.target] == nil, !mayHaveRecipient(message, on: toward) {
             return .noSuchTarget
         }
-        if natives[toward][message.target] != nil,
+        if message.target != 0, mayHaveRecipient(message, on: toward),
             configuration.traits[toward].broadcastOnlyPorts.contains(message.targetPort)
         {
             return .unicastOnRawPort

@@ -39,6 +39,7 @@ struct SendQueue: Sendable {
 
     var count: Int { waiting.count + outstanding.count }
     var isEmpty: Bool { waiting.isEmpty && outstanding.isEmpty }
+    var hasUnsent: Bool { !waiting.isEmpty || held.count > 0 }
     var oldest: Instant? { outstanding.first?.arrival ?? waiting.first?.arrival }
 
     /// Whether nothing holds the next message back.
@@ -123,10 +124,7 @@ struct SendQueue: Sendable {
     /// Nil if the oldest waiting message is due, and the caller must then dispatch it. Otherwise its times.
     mutating func takeTurn(room: Int, at now: Instant) -> (due: Instant, arrival: Instant)? {
         guard let entry = waiting.first else { return nil }
-        let due = pace.due(entry, room: room, at: now)
-        guard due <= now else { return (due, entry.arrival) }
-        pace.noteDispatch(of: entry, due: due)
-        return nil
+        return pace.admit(entry, room: room, at: now).map { ($0, entry.arrival) }
     }
 
     /// Marks the oldest waiting message as outstanding under `tag`, and returns it.

@@ -268,6 +268,18 @@ import Testing
         #expect(bench.bridge.status(at: bench.now).counters.gaps == PerSide(both: 0))
     }
 
+    @Test(arguments: [false, true]) func aTargetThatReturnsForABacklogMissesNothingOfIt(returns: Bool) {
+        var bench = BridgeBench.upgrading()
+        bench.report(.operational(false), from: .legacy)
+        bench.report(.message(message(3)), from: .totem)
+        bench.report(.memberDown(1, .died), from: .legacy)
+        bench.report(.message(message(3, 1)), from: .totem)
+        if returns { bench.memberUp(1, on: .legacy) }
+        bench.report(.operational(true), from: .legacy)
+        #expect(tags(bench.orders(to: .legacy)).count == (returns ? 2 : 1))
+        #expect(bench.bridge.status(at: bench.now).counters.refused.totem[.noSuchTarget] == (returns ? nil : 1))
+    }
+
     @Test func aTargetThatGoesWhileItsMessageWaitsIsRefused() {
         var bench = BridgeBench.upgrading()
         bench.report(.operational(false), from: .legacy)

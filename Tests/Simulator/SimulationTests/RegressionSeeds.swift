@@ -16,6 +16,12 @@ import Testing
     @Test("Two processors that did not believe each other about who failed answered JOIN with JOIN without end")
     func gatheringWithoutNews() throws { try check("ring-crashes", [2, 3, 6, 14, 18]) }
 
+    @Test("A node that had seemed dead got a sender's backlog, but not the unicast that followed it")
+    func unicastBehindABacklog() throws { try check("bridge-kernel-timers", [270_988]) }
+
+    @Test("Such a unicast overtook the broadcasts that were held for a listener")
+    func unicastBehindHeldMessages() throws { try check("bridge-kernel-kills", [290_046]) }
+
     @Test("Until corosync 1 two rings that remembered a processor that had left ended each other for ever")
     func ringsThatHoldEachOtherForFailed() throws {
         try check("ring-everything-openais-0.80", [1005])
