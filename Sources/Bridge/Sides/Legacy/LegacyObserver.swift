@@ -14,6 +14,8 @@ package struct LegacyObserver: Sendable {
     /// A member that is silent for longer has missed a HELLO.
     let longestSilence: Interval
     private var lastHello: [UInt32: Instant] = [:]
+    /// The end of the last transition that has kept each member from sending HELLOs.
+    private var lastTransition: [UInt32: Instant] = [:]
     /// When each member was first heard again after a HELLO that it had missed.
     private var lastReturn: [UInt32: Instant] = [:]
     /// The last known departure of each member.
@@ -33,9 +35,20 @@ package struct LegacyObserver: Sendable {
     func hasHeard(_ node: UInt32, since time: Instant) -> Bool { lastHello[node].map { $0 >= time } ?? false }
 
     /// Whether a HELLO of `node` has been overdue at any moment of `period`, which ends now.
-    func hasMissedHello(_ node: UInt32, in period: ClosedRange<Instant>) -> Bool {
-        guard let last = lastHello[node] else { return false }
-        return period.upperBound - last > longestSilence || lastReturn[node].map(period.contains) == true
+    package func hasMissedHello(_ node: UInt32, in period: ClosedRange<Instant>) -> Bool {
+        isOverdue(node, at: period.upperBound) || lastReturn[node].map(period.contains) == true
+    }
+
+    private func isOverdue(_ node: UInt32, at time: Instant) -> Bool {
+        guard let hello = lastHello[node] else { return false }
+        return time - max(hello, lastTransition[node] ?? hello) > longestSilence
+    }
+
+    /// Kernels skip the HELLOs that fall into a transition. One that a proxy has completed proves the contact instead.
+    package mutating func noteTransition(_ span: ClosedRange<Instant>) {
+        for node in lastHello.keys where !isOverdue(node, at: span.lowerBound) {
+            lastTransition[node] = span.upperBound
+        }
     }
 
     /// When the next member counts as dead.
@@ -46,9 +59,8 @@ package struct LegacyObserver: Sendable {
         switch message {
         case .hello:
             departures[sender] = nil
-            guard let previous = lastHello.updateValue(now, forKey: sender) else { return true }
-            if now - previous > longestSilence { lastReturn[sender] = now }
-            return false
+            if isOverdue(sender, at: now) { lastReturn[sender] = now }
+            return lastHello.updateValue(now, forKey: sender) == nil
         case .leave(let message): return depart(sender, message.reason)
         case .nodeDown(let message): return depart(message.nodeID, message.reason)
         default: return false
@@ -62,8 +74,8 @@ package struct LegacyObserver: Sendable {
         return true
     }
 
-    /// Forgets `node`, because a proxy knows that it is not a member.
-    package mutating func forget(_ node: UInt32) { lastHello[node] = nil }
+    /// Forgets `node`, because a proxy has seen it leave or join.
+    package mutating func forget(_ node: UInt32) { (lastHello[node], lastReturn[node]) = (nil, nil) }
 
     /// Forgets the members that have been silent for too long. Returns whether there were any.
     package mutating func advance(to now: Instant) -> Bool {

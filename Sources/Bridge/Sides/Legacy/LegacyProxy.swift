@@ -28,6 +28,8 @@ struct LegacyProxy: Sendable {
     var usedPorts: Set<UInt8>
     /// The ports whose PORTCLOSED may still be on its way, with no message behind it.
     var announcedPorts: Set<UInt8> = []
+    /// When its last transition began.
+    var transitionStart: Instant?
     /// When a stored HELLO was last replayed to it.
     var invited = Instant.zero
     /// Set when the engine reports that it is no longer a member.

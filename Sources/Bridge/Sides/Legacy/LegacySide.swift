@@ -507,6 +507,8 @@ struct LegacySide: EngineSide {
                 reports.append(.memberChanged(member))
             } else {
                 received.forget(id, keepRestored: true)
+                // It has restarted since its last HELLO, so the pause after that says nothing about the network.
+                if authority != nil { observer.forget(id) }
                 reports.append(.memberUp(member))
             }
             natives[id] = member

@@ -41,6 +41,7 @@ extension LegacySide {
             isStale = true
             invitation.isOpen = true
             farewells.transitionEnded = now
+            if let start = proxies[index].transitionStart.take() { observer.noteTransition(start...now) }
             if isAuthority { staleVotes.hasVictim = false }
             rivalry.end()
             // Members ignore the question during a transition.
@@ -84,7 +85,10 @@ extension LegacySide {
         case .state(let state):
             isStale = true
             noteJoin(state, of: index, at: now, into: &effects)
-        case .memberUp, .transitionBegan:
+        case .transitionBegan:
+            isStale = true
+            proxies[index].transitionStart = now
+        case .memberUp:
             isStale = true
         case .heard, .barrier:
             break

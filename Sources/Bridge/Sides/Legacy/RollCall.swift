@@ -130,6 +130,13 @@ extension LegacySide {
         rollCall.nextRound = now
     }
 
+    /// Whether two nodes could be on the ring, and so in different parts of it. A node that is down might have
+    /// started there unseen.
+    private func mayRingBeSplit(at now: Instant) -> Bool {
+        let since = now - observer.longestSilence
+        return observer.addresses.keys.count { natives[$0] == nil || !observer.hasHeard($0, since: since) } > 1
+    }
+
     /// An overdue member must answer for the consensus timeout, in which a ring that the same cut has split merges.
     mutating func noteRollCallAnswer(from node: UInt32, at now: Instant) {
         // The HELLOs that a standby asks for come all at once, and say nothing about this bridge.
@@ -141,7 +148,8 @@ extension LegacySide {
         }
         answers.count += 1
         answers.last = now
-        let mustWait = answers.isOverdue && now - answers.first < configuration.totem.timers.consensus
+        let mustWait =
+            answers.isOverdue && now - answers.first < configuration.totem.timers.consensus && mayRingBeSplit(at: now)
         if answers.count < RollCall.proof || mustWait {
             rollCall.pending[node] = answers
         } else if answers.isOverdue {
