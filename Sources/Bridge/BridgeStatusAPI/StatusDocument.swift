@@ -305,6 +305,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     package var isDriven: Bool?
     /// Nil while all nodes have their configured votes.
     package var shiftedVotes: ShiftedVotes?
+    /// True if the ring's groups have too many members for a restart or a role swap without a gap; otherwise nil.
+    package var restartLeavesGap: Bool?
 
     /// A standby has no proxies, so its document says nothing about the nodes and the sides.
     package var isOfStandby: Bool { standby?.role == .standby }
@@ -362,6 +364,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         case totem = "corosync"
         case sockets, clm, recording, problems, nextStep, events, tokenRotation, tokenTimeout, isFinished
         case clusterConf, fencing, services, pacemakerStep, hostNode, standby, configVersion, isDriven, shiftedVotes
+        case restartLeavesGap
     }
 
     /// The age of this snapshot in seconds. The endpoint's thread keeps answering when the event loop hangs.

@@ -301,6 +301,9 @@ public struct BridgeEngine: Sendable {
         return state
     }
 
+    /// Whether the ring's groups have too many members for a successor to continue their messages.
+    package var exceedsCheckpoint: Bool { (sides.totem[0] as? TotemSide)?.exceedsCheckpoint == true }
+
     /// Changes whenever `resumeState` does, apart from its sequence numbers and its progress.
     package var resumeRevision: UInt64 {
         revision + bridge.listenerChanges + sides.legacy[0].revision + sides.totem[0].revision

@@ -58,6 +58,9 @@ struct BridgeCommand: ParsableCommand {
     @Flag(help: "Tell the running bridge to restart without losing votes or messages, and exit.")
     var restart = false
 
+    @Flag(help: "With --restart: go on although the ring's groups are too large for a restart without a gap.")
+    var allowGap = false
+
     @Flag(help: ArgumentHelp("Shut down cleanly when standard input ends.", visibility: .hidden))
     var untilInputEnds = false
 
@@ -66,6 +69,7 @@ struct BridgeCommand: ParsableCommand {
 
     func validate() throws {
         if handOver, confirmFenced != nil { throw ValidationError("give either --hand-over or --confirm-fenced") }
+        if allowGap, !restart { throw ValidationError("give --allow-gap only with --restart") }
         if restart, handOver || confirmFenced != nil {
             throw ValidationError("give --restart without --hand-over and --confirm-fenced")
         }
@@ -76,7 +80,7 @@ struct BridgeCommand: ParsableCommand {
         let control = BridgeControl(adminSocket: settings.adminSocket)
         if let confirmFenced { return print(try control.confirmFenced(confirmFenced)) }
         if handOver { return print(try control.handOver()) }
-        if restart { return print(try control.restart()) }
+        if restart { return print(try control.restart(allowingGap: allowGap)) }
         var options = BridgeProcess.Options()
         options.stopsWithInput = untilInputEnds
         options.isDriven = driven

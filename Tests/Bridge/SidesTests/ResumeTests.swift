@@ -284,6 +284,21 @@ import VirtualNetworking
         #expect(side == .totem ? lab.legacyMembers(1) == [1, 2] : lab.totemMembers(3) == [3, 4], "\(lab.description)")
     }
 
+    @Test(.slow) func theBridgeKnowsWhenItsGroupsOutgrowTheCheckpoint() {
+        let lab = Lab(nodes: [1, 2, 3, 4, 5, 6])
+        lab.startLegacy(1)
+        lab.run(for: .seconds(40))
+        for id in lab.nodes.dropFirst() { lab.startTotem(id) }
+        lab.startBridge()
+        #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: $0.nodes) }, "\(lab.description)")
+        for id in lab.nodes.dropFirst() {
+            for port in 21...255 { lab.joinGroup(id, "cman.\(port)") }
+            lab.run(for: .seconds(5))
+            #expect(lab.bridge?.exceedsCheckpoint == (id == 6))
+            #expect(lab.bridge?.resumeState.checkpointBytes.isEmpty == (id == 6))
+        }
+    }
+
     @Test(.slow) func damagedBytesAreRefusedOrSurvived() throws {
         let halves = Halves(resumes: false)
         let state = try #require(halves.lab.bridge?.resumeState)

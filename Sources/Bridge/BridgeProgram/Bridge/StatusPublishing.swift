@@ -16,7 +16,7 @@ extension BridgeProcess {
     mutating func publish(at now: Instant) {
         snapshots.published(at: now)
         let status = machine.engine.status(at: now)
-        let document = StatusDocument(
+        var document = StatusDocument(
             status,
             settings: settings,
             refusedPackets: machine.engine.refusedPackets,
@@ -31,6 +31,7 @@ extension BridgeProcess {
             time: WallClock.now(),
             clock: now
         )
+        if machine.engine.exceedsCheckpoint { document.restartLeavesGap = true }
         admin.publish(document)
         briefStandby(isHealthy: document.problems.isEmpty)
     }

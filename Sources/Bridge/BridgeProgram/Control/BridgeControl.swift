@@ -53,10 +53,18 @@ package struct BridgeControl {
     }
 
     /// Makes the active bridge replace its process.
-    package func restart() throws -> String {
+    package func restart(allowingGap: Bool) throws -> String {
         let old = try ask()
         guard !old.isOfStandby else {
             throw Failure("this is the standby bridge, which has no proxies: restart it with `systemctl restart`")
+        }
+        guard allowingGap || old.restartLeavesGap != true else {
+            throw Failure(
+                """
+                did not restart: the ring's groups have so many members that every program would see a gap in its \
+                messages; stop some of those programs, or pass --allow-gap
+                """
+            )
         }
         return try send(.restart) { $0.started == old.started ? nil : "the bridge has restarted" }
     }

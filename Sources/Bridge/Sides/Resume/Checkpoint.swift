@@ -39,7 +39,7 @@ struct Checkpoint: WireStructure, Hashable {
     }
 
     /// With more, the state might not fit into a heartbeat.
-    static let processLimit = 1024
+    private static let processLimit = 1024
     private static let version: UInt16 = 1
 
     var ring = TotemRingID(representative: 0, sequence: 0)
@@ -48,6 +48,8 @@ struct Checkpoint: WireStructure, Hashable {
     var interruptions: [Interruption] = []
     /// Nil if the Totem proxies have to join like restarted daemons.
     var progress: MessageProgress?
+
+    var isTooLarge: Bool { processes.count > Self.processLimit }
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         var version = Self.version

@@ -22,15 +22,21 @@ extension TotemSide {
         return furthest
     }
 
-    func record(in state: inout ResumeState) {
-        state.ringSequences = ring.ringSequences
-        guard let authority else { return }
+    /// Where the ring and its groups stand; nil while no proxy knows that.
+    private var checkpoint: Checkpoint? {
+        guard let authority else { return nil }
         let processor = ring.all[leader(beside: authority)].processor
         let processes = ([Self.queryPort] + usedPorts.sorted()).flatMap { port in
             (group(of: port).map(processor.processes(in:)) ?? []).map { Checkpoint.Member(port: port, process: $0) }
         }
-        guard processes.count <= Checkpoint.processLimit else { return }
-        state.checkpoint = Checkpoint(ring: processor.ring, members: processor.members, processes: processes)
+        return Checkpoint(ring: processor.ring, members: processor.members, processes: processes)
+    }
+
+    var exceedsCheckpoint: Bool { checkpoint?.isTooLarge == true }
+
+    func record(in state: inout ResumeState) {
+        state.ringSequences = ring.ringSequences
+        if let checkpoint, !checkpoint.isTooLarge { state.checkpoint = checkpoint }
     }
 
     mutating func start(_ index: Int, at now: Instant, into effects: inout BridgeEffects) {
