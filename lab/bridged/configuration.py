@@ -71,9 +71,8 @@ def bridge_yaml(shape: BridgedShape, ring_file: str = COROSYNC_CONF) -> str:
         "legacy: { clusterConf: /etc/cluster/cluster.conf, interface: eth0 }",
         f"totem: {{ corosyncConf: {ring_file}, {interfaces} }}",
         "manageAddresses: true",
+        f"fencing: {{ method: {'manual' if shape.careless else 'agents'} }}",
     ]
-    if not shape.careless:
-        lines.append("fencing: { method: agents }")
     if shape.pair:
         lines.append("standby:")
         for seat, host in zip(("first", "second"), shape.pair, strict=True):

@@ -25,13 +25,11 @@ package struct FencePlan: Sendable {
 
     package init(_ settings: BridgeSettings, isExecutable: (String) -> Bool = FilePaths.isExecutable) {
         let place = settings.fencing.place
-        let manual = "the bridge does not fence the last legacy node or the only upgraded one"
         switch settings.fencing.method {
-        case .manual where place == nil:
-            let page = Documentation.path("docs/upgrade/bridge-fencing.md")
-            findings = [.warn(settings.place, manual, remedy: "add a fencing section (\(page))")]
+        case .manual where settings.missingFencing != nil: break
         case .manual:
-            findings = [.note(place, manual, remedy: "if such a node fails, power it off and confirm that")]
+            let remedy = "if such a node fails, power it off and confirm that"
+            findings = [.note(place, FencingSettings.limitOfManual, remedy: remedy)]
         case .hook(let path) where !isExecutable(path):
             findings = [.fail(place, "fencing.hook: \(path) cannot be run", remedy: "give the path of an executable")]
         case .hook(let path):

@@ -21,6 +21,8 @@ package struct FencingSettings: Sendable, Hashable {
     /// Nil if the file has no such section.
     var place: ConfigurationPlace?
 
+    static let limitOfManual = "the bridge does not fence the last legacy node or the only upgraded one"
+
     init() {}
 
     /// Reads `section`, whose paths are relative to `directory`.
@@ -57,6 +59,19 @@ package struct FencingSettings: Sendable, Hashable {
 }
 
 extension BridgeSettings {
+    /// Going without fencing must be the administrator's own choice.
+    package var missingFencing: Finding? {
+        guard fencing.place == nil else { return nil }
+        return Finding(
+            .critical,
+            about: "bridge fencing",
+            at: place,
+            "there is no section fencing, so \(FencingSettings.limitOfManual)",
+            remedy: "add `fencing: { method: agents }`, or choose the method manual; see "
+                + Documentation.path("docs/upgrade/bridge-fencing.md")
+        )
+    }
+
     /// How long the conditions for fencing must hold. When a cut heals, the bridge may hear a majority first, so a
     /// healthy node needs the time to send a HELLO or to merge its ring, even if a packet is lost.
     package var fencingDelay: Interval {

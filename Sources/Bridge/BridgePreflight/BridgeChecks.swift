@@ -19,7 +19,7 @@ extension UpgradeReport {
                 Finding(.warning, about: "files", at: $0.place, $0.message)
             }
         if let caution = UpgradeCautions.pathDiscovery(in: settings.corosyncConf) { results.append(caution) }
-        results += [settings.lowQuorum, settings.threatToCheckpoints].compactMap(\.self)
+        results += [settings.lowQuorum, settings.threatToCheckpoints, settings.missingFencing].compactMap(\.self)
         self.init(results: results + FencePlan(settings).findings + UpgradeSchedule(bridge: settings).findings)
     }
 

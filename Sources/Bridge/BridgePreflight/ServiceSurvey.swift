@@ -4,6 +4,7 @@ import Configuration
 import DaemonQueries
 import EngineKit
 import LinuxRuntime
+import PacemakerConfiguration
 import Reporting
 
 /// Adds the service checks to the status of a running bridge.
@@ -54,6 +55,21 @@ extension StatusDocument {
         nextStep = "hand \(Phrase.shortList(configured.all.map(\.name))) over to Pacemaker; then \(nextStep)"
     }
 
+    /// Nothing fences the only upgraded node if it runs the bridge itself. The driver has its own gate for that, and
+    /// the last legacy node has to give up its services in any case.
+    private func earlyHandovers(in cib: BridgedCIB) -> [Finding] {
+        guard isDriven != true, legacy.natives.count > 1, totem.natives.count == 1, let node = totem.natives.first,
+            node.id == hostNode
+        else { return [] }
+        let enabled = Set(cib.primitives.filter { !$0.isAlwaysStopped }.compactMap { cib.lineage(of: $0).last?.id })
+        guard !enabled.isEmpty else { return [] }
+        let summary =
+            "Pacemaker may run \(Phrase.shortList(enabled.sorted())) on \(node.name), "
+            + "which nothing can fence while it has the bridge and is the only upgraded node"
+        let remedy = "upgrade a second node and start the standby bridge there; hand nothing over until then"
+        return [.fail(nil, summary, remedy: remedy)]
+    }
+
     private mutating func check(_ cib: BridgedCIB, against configured: ClusterConfServices) {
         guard cib.isOfCluster(with: nodes.flatMap { [$0.name, $0.ringName] }) else {
             services = .notChecked("\(cib.source) has none of this cluster's nodes")
@@ -68,7 +84,7 @@ extension StatusDocument {
             return
         }
         let checks = ServiceChecks(cib, services: configured, legacy: members(of: legacy), upgraded: members(of: totem))
-        let found = checks.findings.filter { $0.severity == .critical }.map(\.sentence)
+        let found = (checks.findings + earlyHandovers(in: cib)).filter { $0.severity == .critical }.map(\.sentence)
         services = .checked(cib.source, problems: found)
         if problems.isEmpty, isDriven != true, let first = found.first {
             nextStep = "fix this first: \(first)"

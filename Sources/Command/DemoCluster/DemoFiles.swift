@@ -181,6 +181,7 @@ struct DemoFiles {
               withoutCheckpoints: true
               addresses:
             \(Self.names.enumerated().map { "    \($0.element): \(totemAddress($0.offset + 1))" }.joined(separator: "\n"))
+            fencing: { method: manual }
             state: bridge.state
             admin: bridge.sock
             capture: bridge.pcap

@@ -75,9 +75,10 @@ import Testing
         #expect(try plan(#"<device name="old"/>"#).findings.map(\.severity) == [.passed])
     }
 
-    @Test func aFileWithoutTheSectionWorksWithAWarning() throws {
-        let plan = FencePlan(try settings(nil))
-        #expect(plan.methods.isEmpty && plan.findings.map(\.severity) == [.warning])
+    @Test func goingWithoutFencingMustBeChosen() throws {
+        #expect(try settings(nil).missingFencing?.severity == .critical)
+        #expect(try settings("method: manual").missingFencing == nil)
+        #expect(FencePlan(try settings(nil)).methods.isEmpty)
         #expect(FencePlan(try settings("method: manual")).findings.map(\.severity) == [.notice])
         #expect(FencePlan(try settings("method: hook, hook: absent")).findings.map(\.severity) == [.critical])
     }

@@ -36,6 +36,7 @@ final class BridgeProcess: Sendable {
                 withoutCheckpoints: true }
             ports: { 11: { group: clvmd, mapping: raw } }
             manageAddresses: true
+            fencing: { method: manual }
             state: \(files)/bridge.state
             admin: bridge.sock
             capture: \(files)/bridge.pcap

@@ -22,6 +22,7 @@ struct SecurityInteropTests {
             cluster: alpha
             legacy: { clusterConf: cluster.conf, addresses: { node1: 127.0.1.1, node2: 127.0.1.2 } }
             totem: { corosyncConf: corosync.conf }
+            fencing: { method: manual }
             state: bridge.state
             admin: bridge.sock
 

@@ -78,6 +78,7 @@ import Testing
               timers: \(LegacyNodeProcessTests.timers)
             totem: { corosyncConf: corosync.conf, interface: eth0 }
             manageAddresses: true
+            fencing: { method: manual }
             state: state
             admin: admin.sock
             """
@@ -187,6 +188,7 @@ import Testing
                   timers: \(LegacyNodeProcessTests.timers)
                 totem: { corosyncConf: corosync.conf, interface: eth0 }
                 manageAddresses: true
+                fencing: { method: manual }
                 state: \(name).state
                 admin: \(name).sock
                 """

@@ -15,7 +15,7 @@ import Testing
     private func start(legacy: Int) throws {
         _ = try site.folder.writeScript("hook", #"echo "$@" >> "$0.log"; test -e "$0.works""#)
         let yaml = try String(contentsOfFile: config, encoding: .utf8)
-        try site.folder.write("bridge.yaml", yaml + "\nfencing: { method: hook, hook: hook }\n")
+        try site.folder.write("bridge.yaml", yaml.replacing("method: manual", with: "method: hook, hook: hook"))
         for id in 1...legacy { try site.startLegacy(id) }
         try site.wait("the legacy side", 1...legacy) { $0.contains { $0.contains(" votes=\(legacy)") } }
         try site.startBridge()
@@ -35,6 +35,20 @@ import Testing
             return status.contains(text)
         }
         try #require(isShown, "no \(text) in\n\(status)\n\(site.log.suffix(4000))")
+    }
+
+    @Test func onlyABridgeThatHasRunStartsWithoutTheSection() throws {
+        let complete = try String(contentsOfFile: config, encoding: .utf8)
+        let lacking = complete.replacing("fencing: { method: manual }", with: "")
+        try site.folder.write("bridge.yaml", lacking)
+        #expect(try ringbridge(["bridge", "--until-input-ends"]).contains("there is no section fencing"))
+        #expect(try ringbridge(["check"]).contains("there is no section fencing"))
+        try site.folder.write("bridge.yaml", complete)
+        try start(legacy: 1)
+        #expect(site.stopBridge() == 0)
+        try site.folder.write("bridge.yaml", lacking)
+        try site.startBridge()
+        try waitForStatus("totem: quorate, 4 of 4 votes")
     }
 
     @Test func aRestartedBridgeFencesTheLastLegacyNode() throws {

@@ -84,6 +84,7 @@ final class BridgedSite {
             cluster: alpha
             legacy: { clusterConf: cluster.conf, addresses: { \(addresses) }, timers: \(Self.timers) }
             totem: { corosyncConf: corosync.conf, dialect: \(pair.dialect), withoutCheckpoints: true }
+            fencing: { method: manual }
             state: bridge.state
             admin: bridge.sock
             """

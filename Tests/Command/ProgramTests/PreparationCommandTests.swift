@@ -268,7 +268,8 @@ import Testing
         let addresses = nodes.map { "n\($0.0): 127.0.1.\($0.0)" }.joined(separator: ", ")
         try folder.write(
             "bridge.yaml",
-            "cluster: a\nlegacy: { clusterConf: cluster.conf, addresses: { \(addresses) } }\ntotem: { corosyncConf: ring.conf }\n"
+            "cluster: a\nlegacy: { clusterConf: cluster.conf, addresses: { \(addresses) } }\n"
+                + "totem: { corosyncConf: ring.conf }\nfencing: { method: manual }\n"
         )
         let result = try run(["check", "--config", "bridge.yaml"])
         #expect(result.status == status, "\(result)")

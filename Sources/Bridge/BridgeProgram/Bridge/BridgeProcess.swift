@@ -112,6 +112,13 @@ public struct BridgeProcess: LoopParticipant {
             try settings.refuseSplitBrain()
             try settings.refuseThreatToCheckpoints()
         }
+        if let missing = settings.missingFencing {
+            // A cluster may depend on a bridge that has had a proxy before.
+            guard !process.state.all(.ringSequence).isEmpty else {
+                throw ConfigurationError(settings.place, missing.summary, remedy: missing.remedy ?? "")
+            }
+            logger.warning("\(missing.sentence)")
+        }
         process.isDriven = options.isDriven
         // No real-time priority on the loopback interface, where the members share this host's CPUs, or if
         // corosync.conf disables it.
