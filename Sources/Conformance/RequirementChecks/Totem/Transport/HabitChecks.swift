@@ -89,6 +89,9 @@ struct HabitChecks {
             let duty = Absences.Duty.copy(kind: kind.rawValue, receiver: receiver.id)
             if copies.counts[receiver.id] != nil {
                 cluster.fulfil(duty, .broadcast, by: member.id)
+            } else if cluster.isKnet, kind == .join {
+                // knet sends nothing over a link that is not up yet, and a ring can form just after it has come up.
+                continue
             } else if receiver.copies.values.contains(where: { $0.counts[member.id] != nil }) {
                 // The capture shows the opposite direction, so the two members do not share a host.
                 let complaint = "it sends its \(kind.name) to other members, but not to node \(receiver.id)"
