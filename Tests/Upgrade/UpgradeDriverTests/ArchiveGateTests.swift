@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import ModelClusters
 @testable import UpgradeDriver
 
-@Suite struct ArchiveGateTests {
+@Suite(.slow) struct ArchiveGateTests {
     /// As the real one, it sends a supplement only on the boot of its base.
     private final class Archives: NodeArchives {
         unowned let cluster: TwoSidedCluster

@@ -7,7 +7,7 @@ import UpgradeModel
 @testable import UpgradeDriver
 
 /// Clusters with GFS2, DRBD, a quorum disk, or a service that is tied to one node.
-@Suite struct ClusterKindTests {
+@Suite(.slow) struct ClusterKindTests {
     private let all = Set(TwoSidedCluster.services)
 
     /// Through both holds.

@@ -1,6 +1,7 @@
 import Applications
 import CmanTools
 import Reporting
+import TestSupport
 import Testing
 import UpgradeModel
 
@@ -77,7 +78,7 @@ private final class SortedDatabase {
     }
 }
 
-@Suite struct CollationTests {
+@Suite(.slow) struct CollationTests {
     private let database = SortedDatabase()
 
     private func record(of name: String) -> CollationRecord {

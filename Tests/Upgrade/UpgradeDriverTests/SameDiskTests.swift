@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import CmanTools
@@ -6,7 +7,7 @@ import Testing
 
 /// No node gets a service while it sees only a copy of its disk. `Disks` have no WWIDs, and no room for the file of a
 /// proof, so only the comparison after a stop protects them.
-@Suite struct SameDiskTests {
+@Suite(.slow) struct SameDiskTests {
     enum Device: String, CaseIterable {
         case fileSystem = "/dev/sdb"
         case physicalVolume = "/dev/sdc"

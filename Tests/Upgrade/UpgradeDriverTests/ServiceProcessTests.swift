@@ -6,7 +6,7 @@ import Testing
 @testable import UpgradeDriver
 
 /// No service starts while a process of its last run lives.
-@Suite struct ServiceProcessTests {
+@Suite(.slow) struct ServiceProcessTests {
     enum Move: CaseIterable {
         case handover, automaticReturn, rollback
     }

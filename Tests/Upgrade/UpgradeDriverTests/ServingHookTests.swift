@@ -1,12 +1,13 @@
 import CmanTools
 import EngineKit
+import TestSupport
 import Testing
 
 @testable import ModelClusters
 @testable import UpgradeDriver
 
 /// The hook `serving` has worked before an outage depends on it, and keeps no service down.
-@Suite struct ServingHookTests {
+@Suite(.slow) struct ServingHookTests {
     private let cluster = TwoSidedCluster(.cutover, size: 2)
 
     init() throws {

@@ -1,10 +1,11 @@
+import TestSupport
 import Testing
 
 @testable import CmanTools
 @testable import ModelClusters
 @testable import UpgradeDriver
 
-@Suite struct StorageOwnerTests {
+@Suite(.slow) struct StorageOwnerTests {
     enum DiskFault: CaseIterable {
         case copy, copyOfVolume, namesake, loneCopy, loneCopyOfVolume, noDisk, noVolume, notInDevicesFile
 

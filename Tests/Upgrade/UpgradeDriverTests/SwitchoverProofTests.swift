@@ -1,12 +1,13 @@
 import Applications
 import Reporting
+import TestSupport
 import Testing
 
 @testable import ModelClusters
 @testable import UpgradeDriver
 
 /// No primary moves without proof that its replica is in sync.
-@Suite struct SwitchoverProofTests {
+@Suite(.slow) struct SwitchoverProofTests {
     private static let queried: [ApplicationKind] = [.redis, .mysql, .mariadb]
 
     /// The primary is on node2, and no hook tests it.

@@ -7,7 +7,7 @@ import UpgradeModel
 @testable import UpgradeDriver
 
 /// The model itself objects after any command that permits two quorums, even if only after a reboot.
-@Suite struct VoteShiftTests {
+@Suite(.slow) struct VoteShiftTests {
     private static let layouts = [[1, 1, 1], [1, 1, 1, 1], [1, 1, 1, 1, 1], [2, 2, 1], [3, 3, 3], [2, 1, 1, 1]]
     private let all = Set(TwoSidedCluster.services)
 

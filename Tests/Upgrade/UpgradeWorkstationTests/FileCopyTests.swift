@@ -7,7 +7,7 @@ import UpgradeDriver
 @testable import UpgradeWorkstation
 
 /// From the survey to the receiver's disk. lab/conversion/test_local_files.py has the laws of the scripts.
-@Suite(.enabled(if: geteuid() == 0, "the mock systems need root")) struct FileCopyTests {
+@Suite(.slow, .enabled(if: geteuid() == 0, "the mock systems need root")) struct FileCopyTests {
     private static let service = "service:till"
     private static let listing = "cd /var; find lib/till spool/till lib/later -type f -exec cksum {} + | sort"
 

@@ -75,7 +75,7 @@ import UpgradeDriver
     }
 }
 
-@Suite(.enabled(if: geteuid() == 0, "the mock systems need root")) struct NewSystemLeakTests {
+@Suite(.slow, .enabled(if: geteuid() == 0, "the mock systems need root")) struct NewSystemLeakTests {
     private static let nodes = ["10.0.0.1", "10.0.0.2"]
 
     /// Returns a shop whose old nodes have `rules` before they reject the rest.

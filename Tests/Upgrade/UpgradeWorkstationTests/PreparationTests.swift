@@ -3,12 +3,13 @@ import EngineKit
 import Glibc
 import LinuxRuntime
 import Reporting
+import TestSupport
 import Testing
 import UpgradeDriver
 
 @testable import UpgradeWorkstation
 
-@Suite(.enabled(if: geteuid() == 0, "the mock systems need root")) struct PreparationTests {
+@Suite(.slow, .enabled(if: geteuid() == 0, "the mock systems need root")) struct PreparationTests {
     private static let passwords = "/var/lib/till/passwords.db"
     /// No package of a mock system has /usr.
     private static let alwaysLeftOut = ["/boot.sh", "/opt/unused", "/usr"]

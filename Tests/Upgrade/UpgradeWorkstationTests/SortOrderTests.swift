@@ -96,7 +96,7 @@ private final class SharedServer {
     private func locales(_ isNew: Bool) -> String { "LOCPATH=\(folder.path)/\(isNew ? "new" : "old")" }
 }
 
-@Suite(.enabled(if: SharedServer.isAvailable, "it needs root, PostgreSQL 15 and the package locales"))
+@Suite(.slow, .enabled(if: SharedServer.isAvailable, "it needs root, PostgreSQL 15 and the package locales"))
 struct SortOrderTests {
     private func cluster(around server: SharedServer) -> ModelCluster {
         let cluster = ModelCluster(size: 2)
