@@ -6,13 +6,18 @@ import Sides
 import TestSupport
 import Testing
 import TotemNode
+import WireFormat
 
 /// Kernels 1 and 2, and upgraded nodes 3 and 4. The bridge runs on node 4, which loses node 3.
 @Suite struct RollCallTests {
-    private func joined(ring: [UInt32] = [3, 4], token: Interval? = nil, deadNode: Interval? = nil) -> Lab {
+    private func joined(
+        ring: [UInt32] = [3, 4],
+        token: Interval? = nil,
+        adjust: (inout BridgeEngineConfiguration) -> Void = { _ in }
+    ) -> Lab {
         let lab = Lab(nodes: [1, 2, 3, 4])
         if let token { lab.configuration.totem.timers = TotemTimers(token: token) }
-        if let deadNode { lab.configuration.legacy.timers.deadNode = deadNode }
+        adjust(&lab.configuration)
         for id in lab.nodes where !ring.contains(id) {
             lab.startLegacy(id, profile: .kernel)
             lab.run(for: .seconds(40))
@@ -62,17 +67,20 @@ import TotemNode
         #expect(lab.now - repair < .seconds(10), "\(lab.now - repair)")
     }
 
-    @Test(.slow) func twoUpgradedNodesGetTheTimeToMerge() {
-        let lab = joined(token: .seconds(10))
+    /// The second node of the ring may be one that only corosync.conf has.
+    @Test(.slow, arguments: [false, true]) func twoNodesOfTheRingGetTheTimeToMerge(isBridged: Bool) {
+        let lab = joined(ring: isBridged ? [3, 4] : [4], token: .seconds(10)) {
+            if !isBridged { $0.totem.furtherNodes[9] = IPAddress(ipv4: 0x0A09_0009) }
+        }
         lab.cutLegacy(true)
         lab.run(for: .seconds(30))
         lab.cutLegacy(false)
-        #expect(!lab.run(atMost: .seconds(12)) { $0.totemMembers(4).count > 2 }, "\(lab.description)")
+        #expect(!lab.run(atMost: .seconds(12)) { $0.totemMembers(4).contains(1) }, "\(lab.description)")
     }
 
     /// The kernel is dropped, goes on sending HELLOs alone, and is fenced.
     @Test(.slow, arguments: [15, 45, 90] as [Int64]) func aKernelThatHasRejoinedHasMissedNoHello(reboot: Int64) {
-        let lab = joined(token: .seconds(10), deadNode: .seconds(100))
+        let lab = joined(token: .seconds(10)) { $0.legacy.timers.deadNode = .seconds(100) }
         lab.isolateLegacy(1, for: .seconds(150))
         lab.run(for: .seconds(10))
         lab.crash(1)

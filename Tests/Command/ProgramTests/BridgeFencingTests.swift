@@ -45,8 +45,11 @@ import Testing
         #expect(try ringbridge(["check"]).contains("there is no section fencing"))
         try site.folder.write("bridge.yaml", complete)
         try start(legacy: 1)
-        #expect(site.stopBridge() == 0)
         try site.folder.write("bridge.yaml", lacking)
+        site.reloadBridge()
+        #expect(waitUntil { site.log.contains("keeping the current fence method") })
+        #expect(try (site.status()["fencing"] as? [String: Any])?["method"] as? String == "hook")
+        #expect(site.stopBridge() == 0)
         try site.startBridge()
         try waitForStatus("totem: quorate, 4 of 4 votes")
     }

@@ -61,7 +61,11 @@ extension BridgeProcess {
                     "\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change"
                 )
             }
-            settings.fencing = new.fencing
+            if let missing = new.missingFencing {
+                logger.error("keeping the current fence method: \(missing.sentence)")
+            } else {
+                settings.fencing = new.fencing
+            }
             settings.clusterConf.fencing = new.clusterConf.fencing
             fencer.reconfigure(&machine.fencing, settings)
             if let rules = standby?.reconfigure(settings) { updateStandby { $0.rules = rules } }

@@ -90,6 +90,7 @@ struct LegacySide: EngineSide {
             timers: configuration.legacy.timers
         )
         prober = ListenerProber(configuration)
+        rollCall.hasFurtherNodes = !configuration.totem.furtherNodes.isEmpty
     }
 
     /// The authoritative proxy: the lowest member, in the leading cluster if the proxies are in several.

@@ -37,6 +37,8 @@ struct RollCall: Sendable {
     fileprivate var lastMessage: Instant?
     /// The silence of a single member is more likely its own failure, and harmless unless it has quorum alone.
     var heedsSilence = false
+    /// Whether the ring has nodes that are not bridged.
+    var hasFurtherNodes = false
 
     mutating func forget(_ node: UInt32) {
         if pending[node]?.isOverdue == false { pending[node] = nil }
@@ -130,9 +132,18 @@ extension LegacySide {
         rollCall.nextRound = now
     }
 
+    mutating func reconfigure(
+        _ settings: BridgeEngineConfiguration.Totem,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
+        rollCall.hasFurtherNodes = !settings.furtherNodes.isEmpty
+    }
+
     /// Whether two nodes could be on the ring, and so in different parts of it. A node that is down might have
     /// started there unseen.
     private func mayRingBeSplit(at now: Instant) -> Bool {
+        guard !rollCall.hasFurtherNodes else { return true }
         let since = now - observer.longestSilence
         return observer.addresses.keys.count { natives[$0] == nil || !observer.hasHeard($0, since: since) } > 1
     }

@@ -84,7 +84,7 @@ public struct BridgedScenario: Scenario {
     private func timers(seed: UInt64) -> SiteTimers? { drawsTimers ? SiteTimers(seed: seed) : nil }
 
     /// The factor by which a seed's timers lengthen every wait for the cluster.
-    func patience(seed: UInt64) -> Int64 { timers(seed: seed)?.patience ?? 1 }
+    func timeScale(seed: UInt64) -> Int64 { timers(seed: seed)?.timeScale ?? 1 }
 
     public func script(seed: UInt64) -> Script<BridgedCommand> {
         var random = RandomSource(seed: seed)
@@ -164,21 +164,21 @@ public struct BridgedScenario: Scenario {
 
     public func run(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
         let cluster = play(seed: seed, script: script, tap: tap)
-        let patience = patience(seed: seed)
+        let timeScale = timeScale(seed: seed)
         if bridgeFaults == nil {
-            cluster.run(for: Self.aftermath * patience)
+            cluster.run(for: Self.aftermath * timeScale)
             cluster.fence()
-            cluster.run(for: Self.convergenceLimit * patience)
+            cluster.run(for: Self.convergenceLimit * timeScale)
         } else {
             // Nothing is decided before silent nodes have been noticed. A kernel master that cannot finish gives up
             // after ten restarts.
-            cluster.run(for: Self.stability * patience)
+            cluster.run(for: Self.stability * timeScale)
             if changesSettings { cluster.repairVersion() }
-            cluster.run(atMost: Self.aftermath * 2 * patience) { $0.isWhole }
+            cluster.run(atMost: Self.aftermath * 2 * timeScale) { $0.isWhole }
             cluster.noteHangingMembers()
             cluster.fence()
-            cluster.run(atMost: Self.convergenceLimit * patience) { $0.isWhole }
-            cluster.run(for: Self.stability * patience)
+            cluster.run(atMost: Self.convergenceLimit * timeScale) { $0.isWhole }
+            cluster.run(for: Self.stability * timeScale)
         }
         var violations = [cluster.harm].compactMap { $0 } + cluster.violations + cluster.convergenceViolations()
         let isWhole = violations.isEmpty

@@ -70,7 +70,7 @@ extension BridgedScenario {
         func repeats(_ control: Control, at time: Instant) -> Bool {
             let cluster = play(seed: seed, script: script, tap: nil, control: (control, time))
             guard control == .restrainedKernels || cluster.wasSettledAtControl else { return false }
-            cluster.run(atMost: (Self.stability + Self.aftermath * 2) * patience(seed: seed)) { !$0.losses.isEmpty }
+            cluster.run(atMost: (Self.stability + Self.aftermath * 2) * timeScale(seed: seed)) { !$0.losses.isEmpty }
             cluster.noteHangingMembers()
             guard let first = cluster.losses.first, first.node == loss.node, first.manner == loss.manner,
                 let began = first.join?.began

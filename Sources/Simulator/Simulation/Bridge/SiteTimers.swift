@@ -12,10 +12,12 @@ struct SiteTimers {
         var random = RandomSource(seed: ~seed)
         let hellos: [Int64] = [1, 2, 3, 5, 5, 10, 20]
         let hello = hellos[random.below(hellos.count)]
-        let isPatient = random.chance(0.3)
+        let hasLongTimeout = random.chance(0.3)
         legacy.hello = .seconds(hello)
         legacy.generationGrace = legacy.hello
-        legacy.deadNode = .seconds(isPatient ? Int64(80 + random.below(41)) : hello * Int64(3 + random.below(3)) + 1)
+        legacy.deadNode = .seconds(
+            hasLongTimeout ? Int64(80 + random.below(41)) : hello * Int64(3 + random.below(3)) + 1
+        )
         if random.chance(0.3) { legacy.maxRetries += random.below(8) }
     }
 
@@ -24,5 +26,5 @@ struct SiteTimers {
     }
 
     /// How many times as long as with the default timers the cluster may take to recover.
-    var patience: Int64 { ring.token.nanoseconds / CmanTimers().deadNode.nanoseconds + 1 }
+    var timeScale: Int64 { ring.token.nanoseconds / CmanTimers().deadNode.nanoseconds + 1 }
 }
