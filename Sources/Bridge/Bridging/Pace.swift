@@ -3,14 +3,11 @@ import EngineKit
 /// Keeps one sender's backlog from overflowing the sockets of its readers (docs/internals/bridge-design.md#pacing).
 ///
 /// The first messages go out at once, because a socket has room for them. The others repeat the sender's own timing, a
-/// little faster, so that the backlog shrinks while a reader that is half again as fast as the sender keeps up. That
-/// reader also empties its socket while the side takes no messages, which makes room for another burst.
+/// little faster, so that the backlog shrinks while a reader that is half again as fast as the sender keeps up.
 struct Pace: Sendable {
     /// The room in a socket that the backlog has used.
     private var used = 0
     private var lastDue = Instant.zero
-    /// What the sender has put into this backlog, and since when.
-    private var intake: (bytes: Int, start: Instant)?
     /// The sender's last arrival.
     private var newest: Instant?
     /// The last time in which the sender's messages were held up.
@@ -33,7 +30,6 @@ struct Pace: Sendable {
         if isQueueEmpty, !isSameStall { self = Pace() }
         let previous = newest ?? entry.arrival
         newest = entry.arrival
-        intake = ((intake?.bytes ?? 0) + Self.charge(for: entry), intake?.start ?? span?.lowerBound ?? entry.arrival)
         guard let span else { return entry.arrival - previous }
         if let stall, !isSameStall {
             heldUp.earlier = heldUp.earlier + max(.zero, min(stall.upperBound, span.lowerBound) - stall.lowerBound)
@@ -49,39 +45,20 @@ struct Pace: Sendable {
         return stall.lowerBound...max(stall.upperBound, reported.upperBound)
     }
 
-    private static func charge(for entry: SendQueue.Entry) -> Int { entry.message.payload.count + overhead }
-
-    /// The time that the reader needs for `entry`.
-    private func readingTime(of entry: SendQueue.Entry) -> Interval {
+    /// When `entry` may go out, if the backlog may use `room` bytes of a socket.
+    func due(_ entry: SendQueue.Entry, room: Int, at now: Instant) -> Instant {
+        guard used + entry.message.payload.count + Self.overhead > room else { return now }
         var interval = max(.zero, entry.silence)
         // Their own times are unknown, so they are taken to be evenly spread.
         if entry.stall != nil, let stall {
             interval = max(interval, (heldUp.earlier + (stall.upperBound - stall.lowerBound)) / Int64(heldUp.messages))
         }
-        return interval * Self.fraction.numerator / Self.fraction.denominator
+        return max(now - Self.slack, lastDue + interval * Self.fraction.numerator / Self.fraction.denominator)
     }
 
-    /// The bytes that the reader takes in `time`. One interval says little about a sender of bursts, so this goes by
-    /// the sender's mean rate.
-    private func bytesRead(in time: Interval, at now: Instant) -> Int {
-        guard let intake, time > .zero, now > intake.start else { return 0 }
-        let share = Double(time.nanoseconds) / Double((now - intake.start).nanoseconds)
-        let speedUp = Double(Self.fraction.denominator) / Double(Self.fraction.numerator)
-        return Int(Double(intake.bytes) * min(share, 1) * speedUp)
-    }
-
-    /// Nil if `entry` may go out now, and is so taken as sent; otherwise the time at which it may. The backlog may use
-    /// `room` bytes of a socket.
-    mutating func admit(_ entry: SendQueue.Entry, room: Int, at now: Instant) -> Instant? {
-        let charge = Self.charge(for: entry)
-        let turn = lastDue + readingTime(of: entry)
-        let unread = max(0, used - bytesRead(in: now - Self.slack - turn, at: now))
-        let due = unread + charge > room ? max(now - Self.slack, turn) : now
-        guard due <= now else { return due }
-        // A message that has waited for its turn replaces one that the reader has taken.
-        used = min(room, unread + charge)
+    mutating func noteDispatch(of entry: SendQueue.Entry, due: Instant) {
+        used += entry.message.payload.count + Self.overhead
         lastDue = due
-        return nil
     }
 }
 

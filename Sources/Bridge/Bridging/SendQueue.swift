@@ -124,7 +124,10 @@ struct SendQueue: Sendable {
     /// Nil if the oldest waiting message is due, and the caller must then dispatch it. Otherwise its times.
     mutating func takeTurn(room: Int, at now: Instant) -> (due: Instant, arrival: Instant)? {
         guard let entry = waiting.first else { return nil }
-        return pace.admit(entry, room: room, at: now).map { ($0, entry.arrival) }
+        let due = pace.due(entry, room: room, at: now)
+        guard due <= now else { return (due, entry.arrival) }
+        pace.noteDispatch(of: entry, due: due)
+        return nil
     }
 
     /// Marks the oldest waiting message as outstanding under `tag`, and returns it.

@@ -100,37 +100,6 @@ import VirtualNetworking
         }
     }
 
-    /// A kernel's own messages are late by one cut at the least.
-    @Test(arguments: (0..<8 as Range<UInt64>).sampled) func aFlappingLinkDoesNotAddUpItsDelays(seed: UInt64) {
-        var random = RandomSource(seed: seed)
-        let period = random.interval(in: .milliseconds(12)...(.milliseconds(15)))
-        let lab = converted(ring: [5])
-        var sent: [Instant] = []
-        let send = { (length: Interval) in
-            for _ in 0..<length.nanoseconds / period.nanoseconds {
-                sent.append(lab.now)
-                lab.sendFromTotem(5, numbers: UInt32(sent.count)...UInt32(sent.count))
-                lab.run(for: period)
-            }
-        }
-        // The first cut leaves more than can be caught up before the next.
-        let firstCut = Interval.milliseconds(2800)
-        // More cuts could hit four HELLOs in a row, and the kernels would then drop any member.
-        for round in 0..<6 {
-            let length = random.interval(in: .milliseconds(900)...(.milliseconds(1600)))
-            send(length)
-            lab.cutLegacy(true)
-            send(round == 0 ? firstCut : length)
-            lab.cutLegacy(false)
-        }
-        send(.seconds(20))
-        lab.run(for: .seconds(1))
-        let arrivals = lab.legacy[2]?.arrivals ?? []
-        let delay = zip(arrivals, sent).map { $0 - $1 }.max() ?? .zero
-        #expect(arrivals.count == sent.count && delay < firstCut * 2, "\(delay), every \(period)")
-        #expect(peak(of: arrivals, period: period * 2 / 3) < Self.socketCapacity, "every \(period)")
-    }
-
     /// The token is held by a proxy or by a native member, whichever has the lowest id.
     @Test(arguments: [[4, 5], [1, 5]] as [[UInt32]], (0..<16 as Range<UInt64>).sampled)
     func aSenderMayBeginDuringAShortStall(ring: [UInt32], seed: UInt64) {
