@@ -111,6 +111,7 @@ public struct Bridge: Sendable {
         case .ordered(let sender, let tag): settled(sender, tag, refusal: nil, on: side, at: now, into: &actions)
         case .sendFailed(let sender, let tag, let refusal):
             settled(sender, tag, refusal: refusal, on: side, at: now, into: &actions)
+        case .continued(let node): queues[side][node]?.endOfInherited = nil
         case .killed(let node, let killer): forwardKill(of: node, by: killer, from: side, at: now, into: &actions)
         case .stopped(let node): kills[side][node] = nil
         case .expectedVotes(let votes, let node): changeExpectedVotes(to: votes, by: node, on: side, into: &actions)

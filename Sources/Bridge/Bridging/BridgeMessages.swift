@@ -87,7 +87,7 @@ extension Bridge {
         hasRecipient(message, on: side) || mayJoinBacklog(message.target, of: message.source, on: side)
     }
 
-    private func refusal(of message: SideMessage, from side: SideID) -> Refusal? {
+    func refusal(of message: SideMessage, from side: SideID) -> Refusal? {
         let toward = side.other
         if nodes[message.source] == nil { return .unknownNode }
         if natives[side][message.source] == nil { return .sourceNotMember }
@@ -164,7 +164,7 @@ extension Bridge {
         } else {
             counters.carried[side.other] += 1
         }
-        acknowledge(sent.receipt, on: side.other, into: &actions)
+        acknowledge(sent.entry.receipt, on: side.other, into: &actions)
         dispatch(sender, to: side, at: now, into: &actions)
     }
 
@@ -177,7 +177,7 @@ extension Bridge {
     ) {
         while let sent = takeOutstanding(of: sender, on: side) {
             refuse(.proxyLost, of: sender, from: side.other, at: now, into: &actions)
-            acknowledge(sent.receipt, on: side.other, into: &actions)
+            acknowledge(sent.entry.receipt, on: side.other, into: &actions)
         }
     }
 
@@ -205,7 +205,7 @@ extension Bridge {
         queues[side][sender] = nil
     }
 
-    private mutating func takeWaiting(of sender: UInt32, on side: SideID) -> SendQueue.Entry? {
+    mutating func takeWaiting(of sender: UInt32, on side: SideID) -> SendQueue.Entry? {
         guard let entry = queues[side][sender]?.takeWaiting() else { return nil }
         queuedBytes[side] -= entry.message.payload.count
         return entry
@@ -213,7 +213,7 @@ extension Bridge {
 
     private mutating func takeOutstanding(of sender: UInt32, on side: SideID) -> SendQueue.Outstanding? {
         guard let sent = queues[side][sender]?.takeOutstanding() else { return nil }
-        queuedBytes[side] -= sent.bytes
+        queuedBytes[side] -= sent.entry.message.payload.count
         return sent
     }
 

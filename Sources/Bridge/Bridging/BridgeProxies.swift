@@ -194,6 +194,7 @@ extension Bridge {
             proxy.failures = 0
             proxies[side][node] = proxy
             actions.append(.note(.proxy(node, .member, side: side)))
+            discardInherited(of: node, on: side, at: now, into: &actions)
             interruptedSenders[side].removeAll()
             interruptedSenders[side.other].remove(node)
             dispatch(node, to: side, at: now, into: &actions)
@@ -257,7 +258,7 @@ extension Bridge {
         proxies[side][node]?.hiddenPorts = identity.hiddenPorts
         proxies[side][node]?.votes = identity.votes
         // Clients have seen the whole node leave since that gap.
-        _ = queues[side][node]?.takeGap()
+        if queues[side][node]?.endOfInherited == nil { _ = queues[side][node]?.takeGap() }
         proxies[side][node]?.state = .joining
         actions.append(.note(.proxy(node, .joining, side: side)))
         actions.append(.order(.admit(identity), on: side))

@@ -31,6 +31,8 @@ public enum SideReport: Sendable, Hashable {
     case ordered(from: UInt32, SendTag)
     /// The message that was given to proxy `from` with this tag will not be delivered; final.
     case sendFailed(from: UInt32, SendTag, Refusal)
+    /// The proxy that is about to become a member continues that of the previous process: no program has seen it leave.
+    case continued(UInt32)
     /// An administrator on a native member killed the node behind a proxy. Kills that the protocol sends as clean-up
     /// are not reported.
     case killed(proxy: UInt32, by: UInt32)

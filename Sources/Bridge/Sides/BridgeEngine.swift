@@ -52,7 +52,9 @@ public struct BridgeEngine: Sendable {
 
     /// A bridge that does nothing until `start`. `seed` feeds the proxies' random numbers.
     public init(configuration: BridgeEngineConfiguration, seed: UInt64) {
-        sides = configuration.sides(seed: seed)
+        var lasting = configuration
+        lasting.predecessor?.journal = nil
+        sides = lasting.sides(seed: seed)
         isPredecessorOld = configuration.isPredecessorOld
         hasCheckpoints = configuration.totem.cman == nil
         var core = BridgeConfiguration(
@@ -321,6 +323,29 @@ public struct BridgeEngine: Sendable {
         )
     }
 
+    /// Makes the journal's next frame. Store it after the state with this `stamp`, and before `effects` are carried out.
+    package mutating func record(in journal: inout JournalWriter, effects: borrowing BridgeEffects, stamp: UInt64) {
+        let isFirst = journal.isNew
+        journal.beginFrame(stamp: stamp)
+        defer { journal.endFrame() }
+        func record(_ sequence: UInt16, from sender: UInt32) {
+            let digest = digest(of: sequence, from: sender)
+            journal.append(ReliableRecord(sender: sender, sequence: sequence, digest: digest))
+        }
+        if isFirst {
+            for (sender, sequence) in resumeState.reliableSequences { record(sequence, from: sender) }
+        }
+        for case .event(.storeReliableSequence(let sender, let sequence)) in effects.effects {
+            record(sequence, from: sender)
+        }
+        for side in SideID.allCases {
+            sides[side][0].record(in: &journal) { bridge.note($1, of: $0, on: side) }
+        }
+        journal.recordQueues(of: &bridge, all: isFirst)
+        let held = PerSide(legacy: bridge.heldPorts(on: .legacy), totem: bridge.heldPorts(on: .totem))
+        journal.record(PortsRecord(closingOnLegacy: sides.legacy[0].unfinishedPorts, held: held))
+    }
+
     /// Empties the queues for a successor: ignores the legacy programs, and then the ring. Call it until it returns
     /// true, and end the process then. The pause times out if the queues do not empty.
     package mutating func pause(at now: Instant, into effects: inout BridgeEffects) -> Bool {
@@ -378,6 +403,18 @@ public struct BridgeEngine: Sendable {
         if let progress = state.progress {
             bridge.reportGaps(on: progress.unfinishedOnRing.ports, from: .legacy, at: now, into: &actions)
             bridge.reportGaps(on: progress.unfinishedOnLegacy.ports, from: .totem, at: now, into: &actions)
+        }
+        if let journal = state.journal { inheritQueues(of: journal, state, at: now) }
+    }
+
+    private mutating func inheritQueues(of journal: Journal, _ state: ResumeState, at now: Instant) {
+        for (side, senders) in [(SideID.legacy, state.ringMembers), (.totem, state.legacyMembers)] {
+            for sender in senders.map(\.id) {
+                let (slots, held) = (journal.queue(of: sender, on: side), journal.ports.held[side])
+                guard let first = bridge.inherit(slots, held: held, of: sender, on: side, at: now, into: &actions)
+                else { continue }
+                sides[side][0].inherit(first.message, tag: first.tag, sequence: first.sequence)
+            }
         }
     }
 

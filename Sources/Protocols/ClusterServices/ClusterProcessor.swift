@@ -147,29 +147,33 @@ public struct ClusterProcessor: NodeEngine {
         carryOut(at: now, into: &effects)
     }
 
-    /// See `TotemNode.restingPosition`. `mutating` for the same reason as `nextDeadline`.
-    package var restingPosition: UInt32? {
+    /// See `TotemNode.standing`. `mutating` for the same reason as `nextDeadline`.
+    package var standing: TotemStanding? {
         mutating get {
             guard services.isSynchronised, services.clientMessages.isEmpty, services.serviceMessages.isEmpty,
                 ringEffects.isEmpty
             else { return nil }
-            return ask(&totem[0]) { $0.restingPosition }
+            return ask(&totem[0]) { $0.standing }
         }
     }
 
-    /// See `TotemNode.resume`. `groups` has the processes at `position`; this node's remain its clients.
+    /// See `TotemNode.resume`. `groups` has the processes at `reading`; this node's remain its clients.
+    /// `expectedVotes` are those of a ring that had quorum.
     package mutating func resume(
         _ ring: TotemRingID,
         members: [UInt32],
-        position: UInt32,
+        reading: TotemReading,
+        own: OwnPackets,
         groups: [String: [CPGProcess]],
+        expectedVotes: UInt32?,
         at now: Instant,
         into effects: inout ProcessorEffects
     ) -> Bool {
-        guard totem[0].resume(ring, members: members, position: position, at: now, into: &ringEffects) else {
+        guard totem[0].resume(ring, members: members, reading: reading, own: own, at: now, into: &ringEffects) else {
             return false
         }
         services.processGroups.restore(groups, members: members)
+        services.voteQuorum?.inheritedQuorum = expectedVotes.map { (members, $0) }
         carryOut(at: now, into: &effects)
         return true
     }

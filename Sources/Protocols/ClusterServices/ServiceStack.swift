@@ -151,6 +151,7 @@ package struct ServiceStack: Sendable {
         let members = membership.members
         configurationService.initialise(transitional: transitional)
         processGroups.initialise(transitional: transitional, members: members)
+        voteQuorum?.continueQuorum(among: transitional)
         voteQuorum?.initialise(members: members, ring: membership.ring, at: now)
         clusterMembership.initialise(ringSequence: membership.ring.sequence)
         events.initialise(transitional: transitional, members: members)

@@ -97,6 +97,7 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     /// Counts this processor's messages (global_seqno).
     package var messageCounter: Int32 = 0
     var awaitsTransAck: Bool
+    var bequest = Bequest()
 
     // Process groups.
     var packer: Packer

@@ -17,7 +17,9 @@ package protocol TotemProcessor: NodeEngine where Destination == TotemDestinatio
     var progress: DeliveryProgress { get }
     var hasWaitingMessages: Bool { get }
     var deliveredSequence: UInt32 { get }
-    var restingPosition: UInt32? { get }
+    var standing: TotemStanding? { get }
+    var reading: TotemReading { get }
+    var ownPackets: OwnPackets { get }
     var pausesWhileSynchronising: Bool { get set }
     var companions: [UInt32]? { get set }
 
@@ -25,7 +27,8 @@ package protocol TotemProcessor: NodeEngine where Destination == TotemDestinatio
     mutating func resume(
         _ ring: TotemRingID,
         members: [UInt32],
-        position: UInt32,
+        reading: TotemReading,
+        own: OwnPackets,
         at now: Instant,
         into effects: inout TotemEffects
     ) -> Bool

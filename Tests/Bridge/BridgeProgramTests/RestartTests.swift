@@ -38,6 +38,27 @@ import Testing
         withExtendedLifetime(folder) {}
     }
 
+    @Test func theLogHasItsLastContentUntilTheFileIsClosed() throws {
+        let folder = try TemporaryFolder()
+        func contents(of file: StateFile) throws -> [[UInt8]] {
+            var found: [[UInt8]] = []
+            try file.log().read {
+                found.append(Array($0))
+                return false
+            }
+            return found
+        }
+        do {
+            let file = try StateFile(path: "\(folder.path)/state")
+            for content: [UInt8] in [[1, 2, 3], [4], [5, 6]] {
+                try content.withUnsafeBytes { try file.log().replace(with: $0) }
+                try content.withUnsafeBytes { try file.log().append($0) }
+                #expect(try contents(of: file) == [content + content])
+            }
+        }
+        #expect(try contents(of: StateFile(path: "\(folder.path)/state")) == [])
+    }
+
     @Test func theWatchdogIsFedOnlyIfSystemdWatchesThisProcess() throws {
         let folder = try TemporaryFolder()
         let path = "\(folder.path)/notify"

@@ -50,7 +50,7 @@ final class Lab {
     static let port: UInt8 = 20
     static let clusterName = "alpha"
 
-    private static let pid: UInt32 = 77
+    static let pid: UInt32 = 77
 
     let nodes: [UInt32]
     private let program: RingProgram
@@ -203,6 +203,12 @@ final class Lab {
 
     /// From now on, a killed process leaves its `ResumeState` to the next.
     func keepResumeState() { bridgeHost.keepsResumeState = true }
+
+    /// What the next process finds in its journal.
+    var journal: [UInt8] {
+        get { bridgeHost.journal }
+        set { bridgeHost.journal = newValue }
+    }
 
     /// The process dies: nothing more is sent.
     func killBridge() { bridgeHost.crash() }
@@ -463,8 +469,8 @@ final class Lab {
         leaveGroup(id, "cman.\(Self.port + 1)")
     }
 
-    func leaveGroup(_ id: UInt32, _ group: String) {
-        command(totem: id) { $0.leave(group: group, pid: Self.pid, at: $1, into: &$2) }
+    func leaveGroup(_ id: UInt32, _ group: String, pid: UInt32 = Lab.pid) {
+        command(totem: id) { $0.leave(group: group, pid: pid, at: $1, into: &$2) }
     }
 
     // MARK: Administrators

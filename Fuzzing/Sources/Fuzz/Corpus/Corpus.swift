@@ -25,6 +25,7 @@ struct Corpus {
         try write(GatewayTarget.seed, "gateway", "constructed")
         try write(ResumeTarget.seed, "resume", "constructed")
         try write(ResumeTarget.checkpointSeed, "resume", "checkpoint")
+        try write(ResumeTarget.journalSeed, "resume", "journal")
         try write(Array(StandbyTarget.seed.utf8), "standby", "constructed")
         try write(DLMSeed.bytes, "dlm", "constructed")
         for (number, seed) in AgentTarget.seeds.enumerated() { try write(Array(seed.utf8), "agent", "\(number)") }

@@ -56,6 +56,10 @@ enum BridgeLogText {
         }
     }
 
+    static func describe(journalFailure: some Error) -> String {
+        "\(journalFailure), so a crash of the bridge would lose its queued messages: free some space in /dev/shm"
+    }
+
     static let yielding = """
         this host has lost contact with the ring's other members, although the standby's corosync runs: \
         the ring gets no proxies, so that the standby can fence this node; check its firewall and its ring network

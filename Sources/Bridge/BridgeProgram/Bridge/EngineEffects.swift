@@ -25,8 +25,12 @@ extension BridgeProcess {
     }
 
     private mutating func carryOut(at now: Instant) {
-        resumeRecord.store(machine.engine.resumeState, revision: machine.engine.resumeRevision)
-        resumeRecord.store(machine.engine.progress)
+        let hadJournal = resumeRecord.journalFailure == nil
+        resumeRecord.store(&machine.engine, before: effects, at: now)
+        if hadJournal, let failure = resumeRecord.journalFailure {
+            logger.warning("\(BridgeLogText.describe(journalFailure: failure))")
+            snapshots.hasChanges = true
+        }
         guard !effects.isEmpty else { return }
         for effect in effects.effects {
             switch effect {

@@ -58,6 +58,9 @@ extension BridgeProcess {
         if let failure = fencer.writeFailure ?? state.writeFailure?.description {
             circumstances.hostProblems.append("\(failure): free some space, or repair that file system")
         }
+        if let failure = resumeRecord.journalFailure {
+            circumstances.hostProblems.append(BridgeLogText.describe(journalFailure: failure))
+        }
         if machine.isYielding { circumstances.hostProblems.append(BridgeLogText.yielding) }
         if let own = corosync?.answer(at: now) {
             circumstances.hearsOwnCorosync = true

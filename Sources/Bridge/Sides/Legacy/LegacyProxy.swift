@@ -28,6 +28,10 @@ struct LegacyProxy: Sendable {
     var usedPorts: Set<UInt8>
     /// The ports whose PORTCLOSED may still be on its way, with no message behind it.
     var announcedPorts: Set<UInt8> = []
+    /// The same with a message behind it.
+    var reopenedPorts = PortMask()
+    /// `CmanNode.messageInFlight`, as of the last call.
+    private(set) var inFlight: (tag: CmanTag, sequence: UInt16)?
     /// When its last transition began.
     var transitionStart: Instant?
     /// When a stored HELLO was last replayed to it.
@@ -84,6 +88,8 @@ struct LegacyProxy: Sendable {
         awaitsLinkTest = node.awaitsLinkTest
         isSettled = node.isSettled
         if !announcedPorts.isEmpty, node.hasSentAll { announcedPorts.removeAll() }
+        inFlight = node.messageInFlight
+        if !reopenedPorts.isEmpty, inFlight != nil || node.hasSentAll { reopenedPorts = PortMask() }
     }
 }
 
@@ -104,6 +110,8 @@ struct SettledInOrder: Sendable {
         guard let index = entries.firstIndex(where: { $0.engine == engine }) else { return }
         entries[index] = (nil, entries[index].bridge, refusal)
     }
+
+    func tag(for engine: CmanTag) -> SendTag? { entries.first { $0.engine == engine }?.bridge }
 
     /// The result of the oldest message, if it has one.
     mutating func takeReport(of proxy: UInt32) -> SideReport? {

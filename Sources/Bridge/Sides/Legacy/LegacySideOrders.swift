@@ -100,7 +100,9 @@ extension LegacySide {
             return
         }
         if proxies[index].usedPorts.insert(message.targetPort).inserted { revision += 1 }
-        proxies[index].announcedPorts.remove(message.targetPort)
+        if let port = proxies[index].announcedPorts.remove(message.targetPort) {
+            proxies[index].reopenedPorts.insert(port)
+        }
         var failure: CmanSendError?
         var engineTag: CmanTag?
         call(index) { node, engineEffects in

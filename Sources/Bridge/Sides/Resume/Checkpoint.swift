@@ -40,10 +40,13 @@ struct Checkpoint: WireStructure, Hashable {
 
     /// With more, the state might not fit into a heartbeat.
     private static let processLimit = 1024
-    private static let version: UInt16 = 1
+    private static let versions: ClosedRange<UInt16> = 1...2
 
+    var version = versions.upperBound
     var ring = TotemRingID(representative: 0, sequence: 0)
     var members: [UInt32] = []
+    /// Zero if the ring had no quorum, and in version 1.
+    var expectedVotes: UInt32 = 0
     var processes: [Member] = []
     var interruptions: [Interruption] = []
     /// Nil if the Totem proxies have to join like restarted daemons.
@@ -52,8 +55,9 @@ struct Checkpoint: WireStructure, Hashable {
     var isTooLarge: Bool { processes.count > Self.processLimit }
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
-        var version = Self.version
         try visitor.field("version", &version)
+        // `checkpointBytes` refuses whatever is not written back as it was read.
+        if !Self.versions.contains(version) { version = Self.versions.upperBound }
         try visitor.field("representative", &ring.representative)
         try visitor.field("sequence", &ring.sequence)
         var address = ring.representativeAddress ?? TotemIPAddress()
@@ -62,6 +66,7 @@ struct Checkpoint: WireStructure, Hashable {
         var count = UInt16(clamping: members.count)
         try visitor.field("member_count", &count)
         try visitor.list("members", &members, count: Int(count), .decimal)
+        if visitor.includes(version > 1) { try visitor.field("expected_votes", &expectedVotes) }
         try visitor.countedList("processes", &processes)
         try visitor.countedList("interruptions", &interruptions)
         var hasProgress: UInt8 = progress == nil ? 0 : 1
@@ -76,8 +81,8 @@ struct Checkpoint: WireStructure, Hashable {
 }
 
 extension WireVisitor {
-    fileprivate mutating func ports(_ name: StaticString, _ mask: inout PortMask) throws(WireError) {
-        var ports = mask.ports.sorted()
+    mutating func ports(_ name: StaticString, _ mask: inout PortMask) throws(WireError) {
+        var ports = mask.isEmpty ? [] : mask.ports.sorted()
         var count = UInt16(ports.count)
         try field("port_count", &count)
         try list(name, &ports, count: Int(count), .decimal)

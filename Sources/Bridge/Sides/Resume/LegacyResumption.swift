@@ -13,6 +13,8 @@ struct PendingMembership: Sendable {
     /// When the members are next asked for a HELLO. Nil until all proxies have their addresses.
     var nextRequest: Instant?
     var requests = 0
+    /// What each proxy's predecessor had in flight.
+    var inFlight: [UInt32: (message: UnacknowledgedMessage, tag: SendTag)] = [:]
 
     /// Few enough for a kernel whose membership thread is blocked (cnxman.c:751-764@cman-kernel).
     static let requestLimit = 8
@@ -48,10 +50,30 @@ extension LegacySide {
 
     var unfinishedPorts: PortMask {
         var ports = pendingMembership.map { $0.lostPorts ?? PortMask(PortMap.mappablePorts) } ?? PortMask()
-        for index in proxies.indices where !proxies[index].announcedPorts.isEmpty {
-            ports.formUnion(PortMask(proxies[index].announcedPorts))
+        for index in proxies.indices {
+            ports.formUnion(proxies[index].reopenedPorts)
+            if !proxies[index].announcedPorts.isEmpty { ports.formUnion(PortMask(proxies[index].announcedPorts)) }
         }
         return ports
+    }
+
+    func record(in journal: inout JournalWriter, noting custody: (UInt32, Custody) -> Void) {
+        for index in proxies.indices {
+            guard let (engineTag, sequence) = proxies[index].inFlight, let tag = proxies[index].sent.tag(for: engineTag)
+            else { continue }
+            custody(proxies[index].id, .numbered(tag, sequence))
+        }
+    }
+
+    mutating func inherit(_ message: SideMessage, tag: SendTag, sequence: UInt16) {
+        let copy = UnacknowledgedMessage(
+            message.payload,
+            from: message.sourcePort,
+            to: message.targetPort,
+            node: message.target,
+            sequence: sequence
+        )
+        pendingMembership?.inFlight[message.source] = (copy, tag)
     }
 
     // MARK: Pausing
@@ -155,11 +177,20 @@ extension LegacySide {
         for index in proxies.indices {
             guard let usedPorts = stored.proxies[proxies[index].id] else { continue }
             proxies[index].usedPorts.formUnion(usedPorts)
-            run(index, at: now, into: &effects) { $0.resume(stored.view, at: now, into: &$1) }
-            announceGap(on: pending.lostPorts?.ports ?? configuration.ports.ports, index, at: now, into: &effects)
+            let inFlight = pending.inFlight[proxies[index].id]
+            var engineTag: CmanTag?
+            call(index) { engineTag = $0.resume(stored.view, repeating: inFlight?.message, at: now, into: &$1) }
+            if let inFlight, let engineTag { proxies[index].sent.append(engineTag, inFlight.tag) }
+            let continues = inFlight == nil || engineTag != nil
+            if continues { reports.append(.continued(proxies[index].id)) }
+            run(index, at: now, into: &effects) { _, _ in }
+            let lostPorts = continues ? pending.lostPorts?.ports : nil
+            announceGap(on: lostPorts ?? configuration.ports.ports, index, at: now, into: &effects)
         }
         // Members with the same view have given up no message, so only what the predecessor had accepted can be lost.
         if pending.lostPorts == nil { reports += natives.keys.sorted().map(SideReport.interrupted) }
+        // An inherited message may wait for its own sender's HELLO.
+        for sender in natives.keys { continuity[sender, default: Continuity()].enquiry = (0, now) }
         endResumption(.resumed, at: now, into: &effects)
     }
 

@@ -33,6 +33,8 @@ public struct ResumeState: Sendable, Hashable {
     var reliableSequences: [UInt32: UInt16] = [:]
     var reliableDigests: [UInt32: UInt32] = [:]
     var checkpoint: Checkpoint?
+    /// Only after a kill, on the same host.
+    var journal: Journal?
 
     /// Whether the legacy members still count the proxies; nil unless `datagram` is a HELLO of their cluster.
     func isConfirmed(by datagram: UnsafeRawBufferPointer) -> Bool? {
@@ -68,6 +70,10 @@ extension BridgeEngineConfiguration {
 
     /// The same after a kill. The sequence numbers of `state` are ignored, because the stored ones are newer.
     package mutating func resumeMembers(of state: ResumeState, age: Interval) {
+        for (sender, last) in state.journal?.reliable ?? [:] {
+            reliableSequences[sender] = last.sequence
+            reliableDigests[sender] = last.digest
+        }
         isPredecessorOld = !(.zero...ResumeState.presumptionLimit).contains(age)
         downtime = state.ringMembers.isEmpty ? nil : max(.zero, age)
         predecessor = isPredecessorOld && state.membership == nil ? nil : state

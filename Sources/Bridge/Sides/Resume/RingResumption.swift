@@ -19,6 +19,7 @@ extension RingSide {
         let timers = ring.configuration.totem.timers
         ring.presumption = Presumption(state.ringMembers, until: now + timers.token + timers.consensus * 3 / 2)
         ring.checkpoint = ring.presumption == nil || state.progress == nil ? nil : state.checkpoint
+        ring.journal = ring.checkpoint == nil ? nil : state.journal
         for member in state.ringMembers {
             ring.natives[member.id] = member.native
             if ring.checkpoint == nil { ring.parted.insert(member.id) }
@@ -46,6 +47,7 @@ extension RingSide {
         }
         ring.presumption = nil
         ring.checkpoint = nil
+        ring.journal = nil
         ring.isStale = true
     }
 

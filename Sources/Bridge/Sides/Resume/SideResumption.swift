@@ -27,6 +27,12 @@ protocol SideResumption: Sendable {
     /// The place in the ring's order from which a successor could go on now, if there is one.
     var restingPosition: UInt32? { get }
 
+    /// Adds what the side keeps of the messages to `journal`, and tells what it has done with each proxy's.
+    func record(in journal: inout JournalWriter, noting custody: (UInt32, Custody) -> Void)
+
+    /// The proxy that resumes has to repeat its predecessor's `message` under this sequence number, and to settle `tag`.
+    mutating func inherit(_ message: SideMessage, tag: SendTag, sequence: UInt16)
+
     /// The ports whose close or gap has not reached all members yet.
     var unfinishedPorts: PortMask { get }
 
@@ -39,6 +45,8 @@ protocol SideResumption: Sendable {
 
 extension SideResumption {
     var restingPosition: UInt32? { nil }
+    func record(in journal: inout JournalWriter, noting custody: (UInt32, Custody) -> Void) {}
+    mutating func inherit(_ message: SideMessage, tag: SendTag, sequence: UInt16) {}
     var unfinishedPorts: PortMask { PortMask() }
     func digest(of sequence: UInt16, from sender: UInt32) -> UInt32 { 0 }
     mutating func pause(until end: Instant) {}

@@ -13,13 +13,30 @@ extension TotemSide {
     }
 
     var restingPosition: UInt32? {
+        furthestProxy { $0.standing?.isResting == true && !$0.isLeaving }.flatMap { ring.all[$0].standing?.position }
+    }
+
+    /// The proxy that has delivered the most, if the ring is whole and all proxies are in this `condition`.
+    private func furthestProxy(if condition: (borrowing RingProxy) -> Bool) -> Int? {
         guard ring.wasOperational, ring.parted.isEmpty else { return nil }
-        var furthest: UInt32?
+        var furthest: (index: Int, position: UInt32)?
         for index in ring.all.indices {
-            guard let position = ring.all[index].restingPosition, !ring.all[index].isLeaving else { return nil }
-            if furthest.map({ Int32(bitPattern: position &- $0) > 0 }) ?? true { furthest = position }
+            guard condition(ring.all[index]), let position = ring.all[index].standing?.position else { return nil }
+            if furthest.map({ Int32(bitPattern: position &- $0.position) > 0 }) ?? true { furthest = (index, position) }
         }
-        return furthest
+        return furthest?.index
+    }
+
+    func record(in journal: inout JournalWriter, noting custody: (UInt32, Custody) -> Void) {
+        guard let leader = furthestProxy(if: { $0.isContinuable }), let position = ring.all[leader].standing?.position
+        else { return journal.forgetReading() }
+        let sequence = ring.all[leader].stream.ring.sequence
+        journal.record(ring.all[leader].processor.totem[0].reading, at: position, of: sequence)
+        for index in ring.all.indices {
+            let (proxy, packed) = (ring.all[index].id, ring.all[index].packed)
+            journal.record(ring.all[index].processor.totem[0].ownPackets, of: proxy, sending: packed.sending)
+            if let last = packed.last { custody(proxy, .packed(upTo: last)) }
+        }
     }
 
     /// Where the ring and its groups stand; nil while no proxy knows that.
@@ -29,7 +46,12 @@ extension TotemSide {
         let processes = ([Self.queryPort] + usedPorts.sorted()).flatMap { port in
             (group(of: port).map(processor.processes(in:)) ?? []).map { Checkpoint.Member(port: port, process: $0) }
         }
-        return Checkpoint(ring: processor.ring, members: processor.members, processes: processes)
+        return Checkpoint(
+            ring: processor.ring,
+            members: processor.members,
+            expectedVotes: processor.quorum.map { $0.isQuorate ? $0.expectedVotes : 0 } ?? 0,
+            processes: processes
+        )
     }
 
     var exceedsCheckpoint: Bool { checkpoint?.isTooLarge == true }
@@ -55,18 +77,24 @@ extension TotemSide {
         for member in checkpoint.processes {
             if let name = group(of: member.port) { groups[name, default: []].append(member.process) }
         }
+        let reading = ring.journal?.reading ?? TotemReading(position: progress.position)
+        let own = ring.journal?.packets[ring.all[index].id] ?? OwnPackets()
         var hasResumed = false
         run(index, at: now, into: &effects) {
             hasResumed = $0.resume(
                 checkpoint.ring,
                 members: checkpoint.members,
-                position: progress.position,
+                reading: reading,
+                own: own,
                 groups: groups,
+                expectedVotes: checkpoint.expectedVotes == 0 ? nil : checkpoint.expectedVotes,
                 at: now,
                 into: &$1
             )
         }
         guard hasResumed else { return false }
+        ring.all[index].isContinuing = true
+        ring.all[index].awaitsInheritedPackets = !own.waiting.isEmpty
         ring.all[index].stream = OrderedStream(continuing: checkpoint.ring)
         let lostPorts = progress.unfinishedOnRing.ports
         for member in checkpoint.processes where member.port != Self.queryPort {

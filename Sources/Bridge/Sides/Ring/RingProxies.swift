@@ -22,6 +22,8 @@ struct RingProxies: Sendable {
     var presumption: Presumption?
     /// Where new proxies continue, while the presumption lasts.
     var checkpoint: Checkpoint?
+    /// The predecessor's, for as long as its `checkpoint` is kept.
+    var journal: Journal?
     /// Changes whenever this process's own checkpoint does, apart from its progress.
     var revision: UInt64 = 0
     /// The ports whose survey waits for the token, and since when.

@@ -16,8 +16,16 @@ struct RingProxy: Sendable {
     private(set) var nextDeadline: Instant?
     /// The members of its ring; nil while that changes. Cached for the same reason.
     private(set) var settledMembers: [UInt32]?
-    /// See `TotemNode.restingPosition`. Cached too.
-    private(set) var restingPosition: UInt32?
+    /// See `TotemNode.standing`. Cached too.
+    private(set) var standing: TotemStanding?
+    /// The sending at which the processor's `OwnPackets` last had everything, and the last message in them.
+    private(set) var packed: (sending: UInt64, last: SendTag?) = (0, nil)
+    /// Whether a join or leave of its process may be on its way.
+    var changesGroups = false
+    /// Whether it has taken its predecessor's place, and no ring has shown otherwise.
+    var isContinuing = false
+    /// Whether its predecessor's packets have yet to come back. They would pass for the `outstanding` messages.
+    var awaitsInheritedPackets = false
     var stream = OrderedStream()
     /// Whether its membership was reported.
     var isMember = false
@@ -61,8 +69,16 @@ struct RingProxy: Sendable {
         body(&processor, &effects)
         nextDeadline = processor.nextDeadline
         settledMembers = processor.settledMembers
-        restingPosition = processor.restingPosition
+        standing = processor.standing
+        guard let standing else { return }
+        if standing.hasDeliveredOwn { awaitsInheritedPackets = false }
+        guard standing.isPacked else { return }
+        if standing.hasDeliveredOwn { changesGroups = false }
+        if standing.sendings != packed.sending { packed = (standing.sendings, outstanding.last?.tag ?? packed.last) }
     }
+
+    /// Whether a successor could go on with its `OwnPackets`, and the messages after `packed`.
+    var isContinuable: Bool { standing?.sendings == packed.sending && !changesGroups && !isLeaving }
 
     /// Removes and returns its processor's oldest `CmanSighting`.
     mutating func takeSighting() -> CmanSighting? { processor.takeSighting() }

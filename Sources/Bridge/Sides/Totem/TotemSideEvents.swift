@@ -24,11 +24,15 @@ extension TotemSide {
             if state == .left { ring.all[index].end = ring.all[index].end ?? .withdrawn }
         case .membership(let membership):
             follow(membership, of: index)
+            if membership.isTransitional, membership.members.allSatisfy({ ring.index(of: $0) != nil }) {
+                ring.all[index].isContinuing = false
+            }
         case .synchronised:
             ring.all[index].stream.synchronised()
             changedPorts.formUnion(ring.listeners.keys)
             guard !ring.all[index].isMember else { return }
             ring.all[index].isMember = true
+            if ring.all[index].isContinuing { reports.append(.continued(proxy)) }
             reports.append(.proxy(proxy, .member))
         case .group(let membership):
             guard let port = ports.port(for: membership.group) else { return inspectUnmapped(membership, of: index) }

@@ -76,7 +76,7 @@ extension TotemSide {
     /// The group of the queries alone must not keep a proxy's votes in the ring for further rotations of the token.
     /// Returns false if the proxy has anything else to announce.
     private mutating func leaveAtOnce(_ node: UInt32, at now: Instant, into effects: inout BridgeEffects) -> Bool {
-        guard let index = ring.index(of: node), ring.all[index].restingPosition != nil,
+        guard let index = ring.index(of: node), ring.all[index].standing?.isResting == true,
             ring.all[index].openPorts.isSubset(of: ring.all[index].hiddenPorts),
             !ring.configuration.totem.quorumOptions.allowDownscale
         else { return false }
@@ -104,6 +104,8 @@ extension TotemSide {
     /// Keeps the proxy's process in the group of `port` while that is open and not hidden.
     mutating func updateGroup(of port: UInt8, _ index: Int, at now: Instant, into effects: inout BridgeEffects) {
         guard let group = ports.entry(for: port)?.group else { return }
+        // The call resets that if nothing changes.
+        ring.all[index].changesGroups = true
         if ring.all[index].openPorts.contains(port), !ring.all[index].hiddenPorts.contains(port) {
             run(index, at: now, into: &effects) { $0.join(group: group, pid: Self.processID, at: now, into: &$1) }
         } else {
@@ -112,7 +114,7 @@ extension TotemSide {
     }
 
     mutating func sendPending(_ index: Int, at now: Instant, into effects: inout BridgeEffects) {
-        while let message = ring.all[index].pending.first?.message {
+        while !ring.all[index].awaitsInheritedPackets, let message = ring.all[index].pending.first?.message {
             guard let entry = ports.entry(for: message.targetPort) else { return }
             // Its port may have been closed while it waited; outside the group the proxy would not see it ordered.
             open(message.targetPort, index, at: now, into: &effects)

@@ -22,10 +22,13 @@ final class StateCopy: Sendable {
     /// The errno of the latest write, or 0.
     let failure = Atomic<Int32>(0)
 
+    /// The path of the shared memory.
+    let name: String
+    /// Otherwise the memory is private to the process.
+    let isShared: Bool
+
     private let path: String
     private let file: FileDescriptor
-    /// The path of the shared memory; nil if the memory is private to the process.
-    private let name: String?
     private let work: WakeUp
     private let done: WakeUp
     private let isClosing = Atomic<Bool>(false)
@@ -68,9 +71,10 @@ final class StateCopy: Sendable {
         let label = try Self.label(of: number, path)
         var found = stat()
         guard fstat(number, &found) == 0 else { throw SystemCallError("examine state file \(path)", code: errno) }
-        let shared = Self.sharedMemory(named: "/dev/shm/ringbridge-\(found.st_ino)-\(String(label, radix: 16))")
-        name = shared?.name
-        if let shared { memory = Memory(start: shared.start) } else { memory = Memory(start: try Self.privateMemory()) }
+        name = "/dev/shm/ringbridge-\(found.st_ino)-\(String(label, radix: 16))"
+        let shared = Self.sharedMemory(named: name)
+        isShared = shared != nil
+        if let shared { memory = Memory(start: shared) } else { memory = Memory(start: try Self.privateMemory()) }
         let magic = memory.start.assumingMemoryBound(to: StateFile.Slot.self)
         if magic.pointee.value != StateFile.magic {
             memset(memory.start, 0, StateFile.size)
@@ -114,17 +118,26 @@ final class StateCopy: Sendable {
         return label
     }
 
-    /// Memory that outlives the process; nil if it is unavailable or another user owns a file of that name.
-    private static func sharedMemory(named name: String) -> (name: String, start: UnsafeMutableRawPointer)? {
+    /// Opens or creates a file in /dev/shm, where every user may write. Refuses one that another user has put there.
+    static func openShared(_ name: String) throws(SystemCallError) -> FileDescriptor {
         let number = open(name, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
-        guard number >= 0 else { return nil }
-        defer { close(number) }
+        guard number >= 0 else { throw SystemCallError("open \(name)", code: errno) }
+        let file = FileDescriptor(owning: number)
         var found = stat()
-        guard fstat(number, &found) == 0, found.st_mode & S_IFMT == S_IFREG, found.st_uid == geteuid(),
-            posix_fallocate(number, 0, off_t(memorySize)) == 0,
+        guard fstat(number, &found) == 0, found.st_mode & S_IFMT == S_IFREG, found.st_uid == geteuid() else {
+            throw SystemCallError("use \(name), which belongs to another user", code: EPERM)
+        }
+        return file
+    }
+
+    /// Memory that outlives the process; nil if it is unavailable.
+    private static func sharedMemory(named name: String) -> UnsafeMutableRawPointer? {
+        guard let number = try? openShared(name).release() else { return nil }
+        defer { close(number) }
+        guard posix_fallocate(number, 0, off_t(memorySize)) == 0,
             let start = mmap(nil, memorySize, PROT_READ | PROT_WRITE, MAP_SHARED, number, 0), start != MAP_FAILED
         else { return nil }
-        return (name, start)
+        return start
     }
 
     private static func privateMemory() throws(SystemCallError) -> UnsafeMutableRawPointer {
@@ -151,7 +164,7 @@ final class StateCopy: Sendable {
             work.wait(atMost: Self.period)
         }
         // The file has the values, so the shared memory is no longer needed.
-        if copied != nil, let name { unlink(name) }
+        if copied != nil, isShared { unlink(name) }
         flock(file.number, LOCK_UN)
         done.raise()
     }

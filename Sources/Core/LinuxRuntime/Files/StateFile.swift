@@ -44,6 +44,7 @@ public final class StateFile {
 
     private let slots: UnsafeMutableBufferPointer<Slot>
     private let copy: StateCopy
+    private var sharedLog: SharedLog?
     private var places: [Key: Int] = [:]
 
     /// Opens the file at `path`, or creates it with mode 0600. Only one process may have it open.
@@ -63,6 +64,8 @@ public final class StateFile {
     }
 
     deinit {
+        // Before the file's lock is released, and the next process opens the log.
+        sharedLog = nil
         copy.finish()
     }
 
@@ -89,6 +92,15 @@ public final class StateFile {
     /// Memory that survives a crash of the process, but is never copied to the file. After a clean exit or a reboot it
     /// is zero.
     package var annex: UnsafeMutableRawPointer { copy.memory.start + Self.size }
+
+    /// Like `annex`, but of any size.
+    package func log() throws(SystemCallError) -> SharedLog {
+        guard copy.isShared else { throw SystemCallError("create \(copy.name) at the start", code: ENOSPC) }
+        if let sharedLog { return sharedLog }
+        let log = try SharedLog(named: copy.name)
+        sharedLog = log
+        return log
+    }
 
     /// Why the file lacks the latest numbers, which a crash of the host would then lose.
     package var writeFailure: SystemCallError? {

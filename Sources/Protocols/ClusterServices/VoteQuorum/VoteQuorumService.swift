@@ -44,6 +44,8 @@ package struct VoteQuorumService: Sendable {
     private var ring = TotemRingID(representative: 0, sequence: 0)
     private var isSynchronising = false
     private var lastReport: VoteQuorum?
+    /// The quorate ring of this node's previous process, until the next one forms.
+    var inheritedQuorum: (members: [UInt32], expectedVotes: UInt32)?
 
     /// When expected votes follow the members down (last_man_standing); nil when they do not.
     package private(set) var nextDeadline: Instant?
@@ -97,6 +99,15 @@ package struct VoteQuorumService: Sendable {
         tieBreaker.enter(members: members)
         self.members = members
         self.ring = ring
+    }
+
+    /// Call it before `initialise`. A member that lacks quorum believes QUORATE, so a successor says it only if the
+    /// whole of its predecessor's ring is still together.
+    mutating func continueQuorum(among transitional: [UInt32]) {
+        guard let quorum = inheritedQuorum.take(), quorum.members.allSatisfy(transitional.contains) else { return }
+        us.expectedVotes = quorum.expectedVotes
+        us.flags.insert(.quorate)
+        setWaitingForAll(false)
     }
 
     /// Starts the window after which expected votes follow the members down (docs/protocol/votequorum.md#quorum).

@@ -109,9 +109,9 @@ extension CmanNode {
         } while sharedLink != nil && table.records.indices.contains(where: { table[$0].lastSent == sequence })
     }
 
-    /// Numbers a message and puts it on the wire.
-    private mutating func launch(_ message: OutgoingMessage, into effects: inout CmanEffects) {
-        advanceSequence()
+    /// Numbers a message and puts it on the wire. With a `number`, the members may already have it under that number.
+    mutating func launch(_ message: OutgoingMessage, as number: UInt16? = nil, into effects: inout CmanEffects) {
+        if let number { sequence = number } else { advanceSequence() }
         var header = header(port: message.targetPort, sourcePort: message.sourcePort, flags: message.flags)
         header.sequence = sequence
         header.sourceID = Int32(bitPattern: id)
@@ -128,7 +128,7 @@ extension CmanNode {
         writeHeader(header, slot: message.slot)
         let isForEach = message.goesToEachMember
         let isWithheld = !isForEach && message.needsProof && needsProofs && !proof.holds(at: now)
-        if !isWithheld, !isForEach { transmit(message, into: &effects) }
+        if !isWithheld, !isForEach, number == nil { transmit(message, into: &effects) }
         guard !message.flags.contains(.noAck) else {
             if message.slot != scratchSlot { slots.release(message.slot) }
             return
@@ -148,7 +148,9 @@ extension CmanNode {
             view: viewSummary
         )
         timers[.retransmit] = now + copyInterval
-        if isForEach {
+        if number != nil, let outstanding {
+            repeatWithProof(outstanding, into: &effects)
+        } else if isForEach {
             transmitToEachMember(message, into: &effects)
         } else if isWithheld {
             outstanding?.isWithheld = true

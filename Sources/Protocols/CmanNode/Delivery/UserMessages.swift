@@ -34,7 +34,7 @@ extension CmanNode {
     }
 
     /// The variant for replaying captures. It accepts the application's flags, and the full length that the original
-    /// allows, which receivers truncate.
+    /// allows, which receivers truncate. `number` is for `resume`.
     package mutating func send(
         _ payload: UnsafeRawBufferPointer,
         from sourcePort: UInt8,
@@ -42,6 +42,7 @@ extension CmanNode {
         node: UInt32,
         flags: CmanFlags,
         lowestPort: UInt8 = CmanPort.serviceManager + 1,
+        as number: UInt16? = nil,
         at now: Instant,
         into effects: inout CmanEffects
     ) throws(CmanSendError) -> CmanTag {
@@ -78,7 +79,9 @@ extension CmanNode {
             needsProof: sharedLink != nil
         )
         let mustWait = port > CmanPort.highestProtected && isBlocked
-        if outstanding == nil, !mustWait {
+        if outstanding == nil, number != nil {
+            launch(message, as: number, into: &effects)
+        } else if outstanding == nil, !mustWait {
             _ = sendOrQueue(message, into: &effects)
         } else if !queues.append(message) {
             slots.release(slot)

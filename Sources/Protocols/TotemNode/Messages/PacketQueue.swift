@@ -15,6 +15,11 @@ struct PacketQueue: Sendable {
     /// Packets that still fit.
     var room: Int { limit - count }
 
+    /// The oldest packets.
+    func prefix(_ limit: Int) -> [PacketStore.Handle] {
+        (0..<min(limit, count)).compactMap { handles[(head + $0) % handles.count] }
+    }
+
     /// Appends a packet. The caller must have checked that there is room.
     mutating func append(_ handle: PacketStore.Handle) {
         if count == handles.count { grow() }

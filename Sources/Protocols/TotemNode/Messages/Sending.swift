@@ -27,6 +27,7 @@ extension TotemNode {
             counters.messagesSent += 1
             sent += 1
         }
+        noteSending(of: sent)
         received.extend(over: state == .recovery ? recoveryQueue : regularQueue)
         return sent
     }

@@ -1,6 +1,21 @@
 import TotemWire
 import WireFormat
 
+/// A message that is half assembled, for a processor's successor.
+package struct OpenMessage: Sendable, Hashable {
+    /// The successor fills a longer beginning up with zeros. Of such a message, a proxy reads only the headers.
+    package static let keptBytes = 4096
+
+    package var sender: UInt32 = 0
+    package var lastFragment: UInt8 = 0
+    package var isDiscarding = false
+    /// The bytes that have arrived, of which `beginning` has the first.
+    package var length: UInt32 = 0
+    package var beginning: [UInt8] = []
+
+    package init() {}
+}
+
 /// Reassembles the messages of one sender from totempg packets in total order
 /// (docs/protocol/process-groups.md#reassembly).
 ///
@@ -23,7 +38,24 @@ package struct Assembler: Sendable {
     /// No message is open.
     package init() {}
 
+    init(_ open: OpenMessage) {
+        let length = min(Int(open.length), Self.sizeLimit)
+        partial = open.beginning + repeatElement(0, count: max(0, length - open.beginning.count))
+        lastFragment = open.lastFragment
+        isDiscarding = open.isDiscarding
+    }
+
     var isBetweenMessages: Bool { lastFragment == 0 && !isDiscarding }
+
+    func openMessage(of sender: UInt32) -> OpenMessage {
+        var open = OpenMessage()
+        open.sender = sender
+        open.lastFragment = lastFragment
+        open.isDiscarding = isDiscarding
+        open.length = UInt32(partial.count)
+        open.beginning = Array(partial.prefix(OpenMessage.keptBytes))
+        return open
+    }
 
     /// Processes a packet, and calls `deliver` for each message that it completes. Returns false if a message was lost.
     package mutating func receive(

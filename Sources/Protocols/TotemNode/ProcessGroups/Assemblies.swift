@@ -24,6 +24,14 @@ struct Assemblies: Sendable {
 
     var isBetweenMessages: Bool { regular.values.allSatisfy(\.isBetweenMessages) }
 
+    var openMessages: [OpenMessage] {
+        get {
+            regular.compactMap { $0.value.isBetweenMessages ? nil : $0.value.openMessage(of: $0.key) }
+                .sorted { $0.sender < $1.sender }
+        }
+        set { regular = Dictionary(newValue.map { ($0.sender, Assembler($0)) }) { first, _ in first } }
+    }
+
     /// Forgets the open messages of senders that are gone.
     mutating func remove(_ senders: [UInt32]) {
         for sender in senders {

@@ -17,6 +17,7 @@ extension TotemNode {
         let left = members.filter { !transitionalMembers.contains($0) }
         let joined = newMembers.filter { !transitionalMembers.contains($0) }
         members = newMembers
+        reviewBequest()
         effects.report(
             .membership(
                 TotemMembership(isTransitional: true, ring: ring, members: transitionalMembers, joined: [], left: left)

@@ -43,6 +43,11 @@ package final class BridgeHost: SimulatedHost {
     /// reboots.
     package var keepsResumeState = false
 
+    /// Whether the journal can be written. Otherwise a kill loses the queued messages.
+    package var keepsJournal = true
+    /// The stored frames of the journal.
+    package var journal: [UInt8] = []
+
     /// Unowned, because the network owns its hosts.
     private unowned let network: VirtualNetwork
     private let transport: RingTransport
@@ -54,6 +59,8 @@ package final class BridgeHost: SimulatedHost {
     private var resumeBytes: [UInt8] = []
     private var checkpointBytes: [UInt8] = []
     private var progress: MessageProgress?
+    private var journalWriter = JournalWriter()
+    private var stamp: UInt64 = 0
     private var resumeRevision: UInt64?
     private var resumeTime = Instant.zero
     private var effects = BridgeEffects(capacity: 4096)
@@ -89,6 +96,7 @@ package final class BridgeHost: SimulatedHost {
         if standby?.isActive != false, var state = ResumeState(bytes: resumeBytes) {
             state.checkpointBytes = checkpointBytes
             state.progress = progress
+            _ = journal.withUnsafeBytes { state.adopt(journal: $0, stamp: stamp) }
             configuration.resumeMembers(of: state, age: network.now - resumeTime)
         }
         resumeRevision = nil
@@ -166,7 +174,7 @@ package final class BridgeHost: SimulatedHost {
         guard var machine = self.machine.take() else { return }
         body(&machine, network.now, &effects)
         for case .event(.note(let note)) in effects.effects { machine.record(note, at: network.now) }
-        if keepsResumeState, machine.isActive { storeResumeState(of: machine.engine) }
+        if keepsResumeState, machine.isActive { storeResumeState(of: &machine.engine) }
         guard carryOut(by: machine.engine) else { return crash() }
         engineDeadline = machine.isActive ? ask(&machine.engine) { $0.nextDeadline } : nil
         self.machine = machine
@@ -177,11 +185,21 @@ package final class BridgeHost: SimulatedHost {
 
     func forgetResumeState() { resumeBytes = [] }
 
-    private func storeResumeState(of engine: BridgeEngine) {
-        if resumeRevision != engine.resumeRevision {
+    private func storeResumeState(of engine: inout BridgeEngine) {
+        let isRevised = resumeRevision != engine.resumeRevision
+        if isRevised {
             let state = engine.resumeState
             resumeBytes = state.bytes
             checkpointBytes = state.checkpointBytes
+            stamp = ResumeState.stamp(of: resumeBytes, checkpoint: checkpointBytes)
+        }
+        // Much smaller than a real bridge's limit, so that runs begin their journal afresh too.
+        if resumeRevision == nil || journal.count > 1 << 18 || !keepsJournal {
+            (journal, journalWriter) = ([], JournalWriter())
+        }
+        if keepsJournal, isRevised || journal.isEmpty || !effects.isEmpty {
+            engine.record(in: &journalWriter, effects: effects, stamp: stamp)
+            journalWriter.withFrame { journal += $0 }
         }
         progress = engine.progress
         resumeRevision = engine.resumeRevision

@@ -38,6 +38,7 @@ package final class BridgedCluster {
         case control(Control)
         case change(SettingChange, node: Int)
         case sampleStatus
+        case call((BridgedCluster) -> Void)
         case startNode(Int, wasLegacy: Bool, since: Instant)
     }
 
@@ -188,6 +189,8 @@ package final class BridgedCluster {
         schedule(.change(change, node: node), at: time)
     }
 
+    func schedule(at time: Instant, _ body: @escaping (BridgedCluster) -> Void) { schedule(.call(body), at: time) }
+
     /// Starts machine `machine` at `time` unless it runs then.
     func scheduleStart(of machine: Int, at time: Instant) {
         schedule(.script(.fault(.restart(host: machine))), at: time)
@@ -266,6 +269,7 @@ package final class BridgedCluster {
             }
         case .change(let change, let node): perform(change, on: node)
         case .sampleStatus: sampleStatus()
+        case .call(let body): body(self)
         case .finishProbing(let node, let side): bridgeHost?.finishProbing(node, side)
         case .startNode(let node, let wasLegacy, let since): startMoved(node, wasLegacy: wasLegacy, since: since)
         }
@@ -356,6 +360,7 @@ package final class BridgedCluster {
         disturb(machine)
         guard machine < count else {
             hasBridgeCrashed = true
+            bridgeHost?.datagramLimit = nil
             bridgeHost?.crash()
             return
         }

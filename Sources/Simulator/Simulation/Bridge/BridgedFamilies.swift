@@ -11,7 +11,19 @@ public enum BridgedFamilies {
     }
 
     public static let all: [BridgedScenario] =
-        withCorosync3 + withOthers + withKernels + [withStreams] + withRestarts + [withChanges, withTimers]
+        withCorosync3 + withOthers + withKernels + [withStreams] + withRestarts + [withChanges, withTimers, withFloods]
+
+    /// Kills of the bridge's process under full load, beside kernels whose timers differ from seed to seed.
+    static let withFloods: BridgedScenario = {
+        let mix = FaultMix(count: 0, span: .seconds(20), duration: .seconds(1)...(.seconds(10)))
+        var scenario = BridgedScenario(name: "bridge-kernel-floods", legacy: 2, totem: 2, profile: .kernel, mix: mix)
+        scenario.bridgeFaults = mix
+        scenario.restarts = .underLoad
+        scenario.messages = 0
+        scenario.streamPeriod = .seconds(1)
+        scenario.drawsTimers = true
+        return scenario
+    }()
 
     /// Faults of the bridge beside kernels whose timers differ from seed to seed.
     private static let withTimers: BridgedScenario = {

@@ -40,6 +40,8 @@ public struct BridgedScenario: Scenario {
     var drawsTimers = false
     /// The behaviour of the legacy proxies. A control changes it, to show that the checks notice.
     package var proxyRules = CmanProfileRules(.ringbridge)
+    /// A control turns it off, to show that the checks notice.
+    var keepsJournal = true
     /// If set, a run fails when this calls the bridge healthy although it is not.
     package var healthVerdict: HealthVerdict?
 
@@ -114,6 +116,7 @@ public struct BridgedScenario: Scenario {
             script.add(mix.schedule(hosts: 0..<nodes + 1, from: begin, random: &faults))
         }
         if let restarts { script.add(restarts.schedule(of: nodes, from: begin, over: span, random: &faults)) }
+        if restarts == .underLoad { BridgeRestarts.addFloods(to: &script, nodes: nodes, random: &random) }
         if let streamPeriod {
             for node in 0..<nodes {
                 var time = begin + random.interval(upTo: streamPeriod)
@@ -145,6 +148,8 @@ public struct BridgedScenario: Scenario {
         cluster.network.tap = tap
         if bridgeFaults != nil { cluster.quietenRing() }
         if restarts != nil { cluster.keepResumeState() }
+        if restarts == .underLoad { cluster.prepareKillsUnderLoad(at: script.kills, seed: seed) }
+        cluster.bridgeHost?.keepsJournal = keepsJournal
         if let (control, time) = control { cluster.schedule(control, at: time) }
         if control == nil, healthVerdict != nil { cluster.sampleStatus() }
         cluster.bridgeHost?.configuration.legacy.rules = proxyRules
@@ -185,10 +190,13 @@ public struct BridgedScenario: Scenario {
         if cluster.network.deliveries > Self.deliveryLimit {
             violations.append(Violation("traffic is bounded", "\(cluster.network.deliveries) datagrams"))
         }
-        violations += cluster.messageViolations(expectsDelivery: isWhole && !cluster.hasBridgeCrashed)
+        let isSeamless = restarts == .underLoad
+        violations += cluster.messageViolations(expectsDelivery: isWhole && (isSeamless || !cluster.hasBridgeCrashed))
         violations += cluster.gapViolations(isWhole: isWhole)
         violations += cluster.membershipViolations()
-        if restarts == .unnoticed { violations += cluster.restartViolations(in: script) }
+        if let restarts, restarts != .any {
+            violations += cluster.restartViolations(in: script, isSeamless: isSeamless)
+        }
         if let healthVerdict { violations += cluster.healthViolations(healthVerdict) }
         if bridgeFaults != nil, let loss = cluster.ringLosses.first {
             violations.append(Violation("no healthy ring member is lost", loss))

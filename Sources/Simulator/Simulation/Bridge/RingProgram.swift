@@ -16,7 +16,7 @@ package struct RingProgram: Sendable {
         package var payload: ByteRange
     }
 
-    private static let pid: UInt32 = 100
+    package static let pid: UInt32 = 100
 
     /// The generation whose protocol the ring speaks.
     package let generation: TotemGeneration

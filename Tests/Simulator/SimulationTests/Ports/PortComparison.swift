@@ -37,12 +37,13 @@ final class PortComparison {
 
     private var active: PairedBridge? { pair.bridges.first(where: \.proxies.isActive) }
 
-    /// Unless it `drains`, a restart is a crash.
+    /// Unless it `drains`, a restart is a crash without a journal.
     init(seed: UInt64, drains: Bool = true) {
         var random = RandomSource(seed: seed)
         let shape = PairedCluster.Shape(legacy: 1 + random.below(3), totem: 2 + random.below(2), separateHosts: 0)
         self.drains = drains
         pair = PairedCluster(shape, seed: random.next())
+        for bridge in pair.bridges { bridge.proxies.keepsJournal = drains }
         let floods = seed.isMultiple(of: Self.seedsPerFlood)
         script = PortScript(isLegacy: pair.nodes.isLegacy, floods: floods, seed: random.next())
         let expected = observeKernels(seed: random.next())
