@@ -84,6 +84,8 @@ class Administrator:
             options += [f"--new-address={shape.name(node)}={shape.address(node)}/24" for node in shape.members]
         if site.case.has_second_link:
             options.append(f"--converted={self._convert_with_second_link()}")
+        if site.case.is_bridged:
+            options.append("--allow-quorum-overlap")
         if site.case.has_bridge_host:
             options.append("--bridge-host=root@bridge")
         elif site.case.is_bridged:

@@ -257,7 +257,8 @@ ROLLBACK = {"rollback": Command("rollback")}
 ROLLING = _plan("--order=node2,node1")
 BRIDGED = _plan(
     "--method=bridge --new-address=node1=192.0.2.11 --new-address=node2=192.0.2.12 "
-    "--new-address=node3=192.0.2.13 --order=node2,node3,node1 --spare-address=192.0.2.21 --spare-address=192.0.2.22"
+    "--new-address=node3=192.0.2.13 --order=node2,node3,node1 --spare-address=192.0.2.21 --spare-address=192.0.2.22 "
+    "--allow-quorum-overlap"
 )
 COURSES = {
     "shop": Course(_shop, _plan() | HANDOVER | ROLLBACK),

@@ -99,6 +99,14 @@ struct AnswerOptions: ParsableArguments {
     @Flag(help: "From cman: accept that a cutover separates the old and new nodes of your programs that use cman.")
     var allowSplitPrograms = false
 
+    @Flag(
+        help: """
+            With the bridge: state that no program of yours elects its master by quorum, or that a new master waits \
+            until the old one has lost it.
+            """
+    )
+    var allowQuorumOverlap = false
+
     @Option(
         help: ArgumentHelp(
             "State that a promotable resource keeps no data, so that its switchover needs no proof; repeatable.",
@@ -116,6 +124,7 @@ struct AnswerOptions: ParsableArguments {
         answers.resourcesWithoutData = Set(stored.resourcesWithoutData + withoutData).sorted()
         if allowReindex { answers.allowsReindex = true }
         if allowSplitPrograms { answers.allowsSplitPrograms = true }
+        if allowQuorumOverlap { answers.allowsQuorumOverlap = true }
         return answers
     }
 }

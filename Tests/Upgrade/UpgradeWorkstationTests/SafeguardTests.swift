@@ -69,6 +69,16 @@ import UpgradeDriver
         #expect(answers.allowsSplitPrograms == true)
     }
 
+    @Test func theBridgeNeedsProgramsThatSurviveTwoQuorateSides() {
+        let open = CmanPlanner.question(aboutOverlap: 22)
+        #expect(open.text.contains("quorum for 22 s"))
+        #expect(open.text.contains("waits 30 s"))
+        var answers = PlanAnswers()
+        let results = [false, true].map { answers.give($0, to: open.question) }
+        #expect(results == [false, true])
+        #expect(answers.allowsQuorumOverlap == true)
+    }
+
     @Test func onlyItsOptionsOrItsFileAskForTheBridge() throws {
         let folder = try TemporaryFolder()
         #expect(!CmanRequest().asksForBridge && !CmanRequest(converted: folder.path).asksForBridge)

@@ -2,7 +2,7 @@ import Reporting
 
 /// What only the administrator can know. `plan` asks it once.
 package enum PlanQuestion: Sendable {
-    case oldPrograms, backup, reindex, splitPrograms
+    case oldPrograms, backup, reindex, splitPrograms, quorumOverlap
 
     /// How a script answers it.
     package var remedy: String {
@@ -13,6 +13,9 @@ package enum PlanQuestion: Sendable {
         case .splitPrograms:
             "pass --allow-split-programs, stop those programs, or see "
                 + Documentation.path("docs/upgrade/bridge.md")
+        case .quorumOverlap:
+            "pass --allow-quorum-overlap, or first change those programs; see "
+                + Documentation.path("docs/upgrade/cman-programs.md")
         }
     }
 }
@@ -35,6 +38,7 @@ package struct PlanAnswers: Codable, Sendable, Equatable {
     package var backupExists = false
     package var allowsReindex: Bool?
     package var allowsSplitPrograms: Bool?
+    package var allowsQuorumOverlap: Bool?
     /// The promotable resources that keep no data, so that their switchover needs no proof.
     package var resourcesWithoutData: [String] = []
 
@@ -47,6 +51,7 @@ package struct PlanAnswers: Codable, Sendable, Equatable {
         case .backup: backupExists = answer
         case .reindex: allowsReindex = answer
         case .splitPrograms: allowsSplitPrograms = answer
+        case .quorumOverlap: allowsQuorumOverlap = answer
         }
         return answer || question == .oldPrograms
     }

@@ -68,6 +68,8 @@ final class CmanPlanner {
     let document: ClusterConfDocument
     let conf: ClusterConf
     var cman: CmanPlan
+    /// For how many seconds the ring keeps the votes of a bridge that has died; nil without a bridge.
+    var quorumOverlap: Int?
     private(set) var hosts: [String: CmanHost] = [:]
     var surveys: [String: StorageSurvey] = [:]
     var hostStorage = HostStorage()

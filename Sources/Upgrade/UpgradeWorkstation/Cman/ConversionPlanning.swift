@@ -24,6 +24,9 @@ extension CmanPlanner {
         guard !planner.hasFailed, let ringText = files[.corosyncConf], let cibText = files[.cib] else { return }
         let ring = try CorosyncConf(text: ringText, file: path(of: .corosyncConf))
         checkTolerance(ofToken: Int(ring.timers.token.milliseconds))
+        if plan.method == .bridge {
+            quorumOverlap = Int((ring.timers.token + ring.timers.consensus).milliseconds) / 1000
+        }
         let key = Planner.randomBytes(Self.keyBytes)
         try planRings(ringText, ring, key: key)
         guard !planner.hasFailed else { return }

@@ -18,8 +18,20 @@ extension CmanPlanner {
     func askQuestions() throws {
         let reindexing = try checkCollations()
         guard !planner.hasFailed else { return }
-        let questions = try [questionAboutOldPrograms, questionAboutBackup(), reindexing, questionAboutCmanClients()]
+        let questions = try [
+            questionAboutOldPrograms, questionAboutBackup(), reindexing, questionAboutCmanClients(),
+            plan.answers.allowsQuorumOverlap == true ? nil : quorumOverlap.map(Self.question(aboutOverlap:)),
+        ]
         planner.ask(questions.compactMap(\.self))
+    }
+
+    static func question(aboutOverlap seconds: Int) -> OpenQuestion {
+        OpenQuestion(
+            .quorumOverlap,
+            "If the bridge dies or hangs, the old and the upgraded nodes can both have quorum for \(seconds) s, which "
+                + "is longer than in a partition under cman. A program that elects its master by quorum would then "
+                + "have two, unless a new master waits \(seconds + 8) s. Are all your programs safe from that?"
+        )
     }
 
     private func questionAboutCmanClients() -> OpenQuestion? {
