@@ -1,9 +1,10 @@
 """The judge of the live kernels' cases passes a good run, and finds each wrong answer that is put into it."""
 
 import unittest
+from datetime import UTC, datetime
 
-from lab.bridged.judge import kernels
-from lab.bridged.judge.evidence import Check
+from lab.bridged.judge import Verdict, kernels
+from lab.bridged.judge.evidence import Check, Evidence
 from lab.bridged.kernels import votes
 from lab.tests import test_bridged_judge as bridged
 
@@ -16,6 +17,7 @@ class Run(bridged.Run):
     def __init__(self):
         super().__init__()
         self.consoles = {}
+        self.syslog = []
         self.record(6, "wanted", node=3, value=True)
         for node in (1, 2):
             self.record(0, "boot", node=node, upgraded=False)
@@ -47,6 +49,19 @@ class Run(bridged.Run):
         yield from super().files()
         for node, lines in self.consoles.items():
             yield f"node{node}/var/log/console-1.log", [f"{time} {text}" for time, text in lines]
+        stamped = [f"{datetime.fromtimestamp(time, UTC).isoformat()} node3 {text}" for time, text in self.syslog]
+        yield "node3/var/log/syslog", stamped
+
+    def figures(self) -> dict[str, float]:
+        found: dict[str, float] = {}
+
+        def judge(evidence: Evidence) -> Verdict:
+            verdict = kernels.judge(evidence)
+            found.update(kernels.figures(evidence, verdict.findings))
+            return verdict
+
+        self.checks(judge)
+        return found
 
 
 class JudgeTests(unittest.TestCase):
@@ -100,6 +115,13 @@ class JudgeTests(unittest.TestCase):
         self.given.consoles[1].append((50, "CMAN: removing node node2 from the cluster : Shutdown"))
         self.assert_finds()
         self.given.record(45, "wanted", node=2, value=True)
+        self.assert_finds(Check.KERNEL_EXPELLED)
+
+    def test_a_failed_kernel_may_remove_the_others(self) -> None:
+        self.given.record(40, "wanted", node=2, value=False)
+        self.given.consoles[2].append((50, "CMAN: removing node node1 from the cluster : No response to messages"))
+        self.assert_finds()
+        self.given.consoles[1].append((51, "CMAN: we are leaving the cluster. Killed by another node"))
         self.assert_finds(Check.KERNEL_EXPELLED)
 
     def test_a_healthy_node_is_not_fenced(self):
@@ -171,6 +193,89 @@ class JudgeTests(unittest.TestCase):
             self.given = Run()
             self.given.hold_back(period, count)
             self.assert_finds(*checks)
+
+    def test_no_node_leaves_in_a_calm_time(self) -> None:
+        self.given.traffic[1].append((40, "left 3"))
+        self.given.record(60, "calm", began=50)
+        self.assert_finds()
+        self.given.traffic[1].append((70, "left 3"))
+        self.assert_finds(Check.PROXY_EXPELLED)
+
+
+class KillTests(unittest.TestCase):
+    def setUp(self) -> None:
+        self.given = Run()
+        for time in (50, 100, 150):
+            self.given.record(time, "kill")
+        self.given.record(190, "kills", began=10, ring=[3])
+
+    def assert_figures(self, **expected: float) -> None:
+        figures = self.given.figures()
+        self.assertEqual({name: figures[name] for name in expected}, expected)
+
+    def test_kills_need_load(self) -> None:
+        self.assertEqual(self.given.checks(kernels.judge), {Check.NO_EFFECT})
+        self.assert_figures(kills=3, kills_with_loss=0, gaps=0, doubled=0, rate_to_ring=2, rate_from_ring=1)
+
+    def test_losses_are_counted_for_each_kill_and_direction(self) -> None:
+        self.given.cut(50, 55)
+        self.given.cut(150, 158)
+        self.assert_figures(kills_with_loss=2, gaps=8, silent_losses=0)
+        self.assert_figures(lost_to_ring=26, most_lost_to_ring=16, lost_from_ring=13, most_lost_from_ring=8)
+
+    def test_silent_losses_and_doubles_are_counted(self) -> None:
+        self.given.lose(100, 102)
+        self.given.traffic[1].append((150.5, "message 3 3.100 150"))
+        self.assert_figures(kills_with_loss=1, lost_to_ring=2, lost_from_ring=0, silent_losses=1, doubled=1)
+
+
+class DurationTests(unittest.TestCase):
+    def setUp(self) -> None:
+        self.given = Run()
+        self.given.cut(50, 70)
+
+    def measure(self, quantity: str, began: float = 50, node: int = 3) -> float:
+        self.given.record(100, "span", began=began, quantity=quantity, figure=quantity, node=node)
+        return self.given.figures()[quantity]
+
+    def lose_quorum(self, time: float) -> None:
+        self.given.syslog.append((time, "corosync[9]: [QUORUM] This node is within the non-primary component"))
+
+    def test_two_sides_are_quorate_from_the_removal_to_the_loss_of_quorum(self) -> None:
+        self.lose_quorum(20)
+        self.lose_quorum(65)
+        self.assertEqual(self.measure("two-quorate-sides"), 11)
+
+    def test_a_side_that_loses_quorum_first_leaves_no_overlap(self) -> None:
+        self.lose_quorum(52)
+        self.assertEqual(self.measure("two-quorate-sides"), 0)
+
+    def test_a_fence_ends_the_overlap(self) -> None:
+        self.given.record(60, "fence", node=3, by=1)
+        self.assertEqual(self.measure("two-quorate-sides"), 6)
+
+    def test_the_ring_can_be_the_side_that_drops_a_node(self) -> None:
+        self.given.syslog += [(51, "[QUORUM] Members[3]: 1 2 3"), (53, "[QUORUM] Members[2]: 2 3")]
+        self.given.consoles[1].append((61, "CMAN: quorum lost, blocking activity"))
+        self.assertEqual(self.measure("two-quorate-sides", node=1), 8)
+
+    def test_an_overlap_without_an_end_fails(self) -> None:
+        self.measure("two-quorate-sides")
+        self.assertEqual(self.given.checks(kernels.judge), {Check.NO_EFFECT})
+
+    def test_quorum_has_returned_when_the_last_node_has_it(self) -> None:
+        self.given.consoles[1].append((72, "CMAN: quorum regained, resuming activity"))
+        self.given.syslog.append((79, "corosync[9]: [QUORUM] This node is within the primary component"))
+        self.assertEqual(self.measure("return-of-quorum", began=70), 9)
+
+    def test_only_the_silence_of_survivors_counts(self) -> None:
+        self.assertEqual(self.measure("silence"), 1)
+        self.assertEqual(self.measure("silence", node=1), 20.1)
+
+    def test_the_latest_message_gives_the_delay(self) -> None:
+        self.given.traffic[2].remove((80.1, "message 3 3.100 80"))
+        self.given.traffic[2].append((83, "message 3 3.100 80"))
+        self.assertEqual(self.measure("delay"), 3)
 
 
 class VotesTests(unittest.TestCase):

@@ -41,11 +41,17 @@ def show_no_harm(evidence: Evidence) -> Iterator[Finding]:
             yield Finding(time, Check.SOCKET_OVERFLOW, f"node{node}: {text}")
 
 
+def removed_node(text: str) -> int | None:
+    """The member whose removal a line reports."""
+    found = REMOVAL.search(text)
+    return int(found[1] or found[2]) if found else None
+
+
 def removals(evidence: Evidence) -> Iterator[tuple[float, int, str]]:
     """When a kernel has removed a member, which one, and the line that says so."""
     for _, time, text in _lines(evidence):
-        if found := REMOVAL.search(text):
-            yield time, int(found[1] or found[2]), text
+        if node := removed_node(text):
+            yield time, node, text
 
 
 def _is_healthy_kernel(evidence: Evidence, node: int, time: float) -> bool:
@@ -55,8 +61,9 @@ def _is_healthy_kernel(evidence: Evidence, node: int, time: float) -> bool:
 
 
 def show_no_expulsion(evidence: Evidence) -> Iterator[Finding]:
-    """Neither another kernel nor the node itself reports the end of a healthy kernel's membership."""
-    departures = [(time, node, text) for node, time, text in _lines(evidence) if DEPARTURE.search(text)]
-    for time, node, text in (*removals(evidence), *departures):
-        if _is_healthy_kernel(evidence, node, time):
+    """Neither another healthy kernel nor the node itself reports the end of a healthy kernel's membership."""
+    for witness, time, text in _lines(evidence):
+        node = witness if DEPARTURE.search(text) else removed_node(text)
+        # A kernel that is cut off removes all the others.
+        if node and all(_is_healthy_kernel(evidence, each, time) for each in (node, witness)):
             yield Finding(time, Check.KERNEL_EXPELLED, f"node{node} was healthy: {text}")

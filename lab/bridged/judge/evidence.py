@@ -4,6 +4,7 @@ import json
 from bisect import bisect_left
 from collections import defaultdict
 from dataclasses import dataclass, field
+from datetime import datetime
 from enum import StrEnum
 from functools import cached_property
 from pathlib import Path
@@ -62,7 +63,7 @@ class Line(NamedTuple):
 
 
 class ConsoleLine(NamedTuple):
-    """What a guest has printed."""
+    """What a guest has printed, or a host has logged."""
 
     time: float
     text: str
@@ -89,6 +90,7 @@ class Evidence:
     """Of live kernels, by node and boot."""
     fatal_packets: list[str] = field(default_factory=list)
     """What emulated nodes have logged instead of crashing."""
+    syslogs: dict[int, list[ConsoleLine]] = field(default_factory=dict)
 
     @classmethod
     def read(cls, directory: Path) -> Self:
@@ -115,7 +117,14 @@ class Evidence:
             ]
             for path in directory.glob("*/var/log/console-*.log")
         }
-        return cls(journal, traffic, writes, "".join(logs), consoles, fatal_packets(directory))
+        syslogs = {
+            _number(path.parents[2].name): [
+                ConsoleLine(datetime.fromisoformat(time).timestamp(), text)
+                for time, _, text in (line.partition(" ") for line in path.read_bytes().decode().split("\n")[:-1])
+            ]
+            for path in directory.glob("node*/var/log/syslog")
+        }
+        return cls(journal, traffic, writes, "".join(logs), consoles, fatal_packets(directory), syslogs)
 
     def events(self, *kinds: str) -> list[Event]:
         """The journal's events of these kinds, oldest first."""

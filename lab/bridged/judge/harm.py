@@ -52,8 +52,8 @@ class Harm:
         fenced = [event["node"] for event in evidence.events("fence")]
         healthy = sum(node not in fault["nodes"] for node in fenced)
         pairs = permutations(set(evidence.traffic) - set(fault["nodes"]), 2)
-        silence = max((_silence(evidence, sender, receiver, began, end) for sender, receiver in pairs), default=0)
-        return cls(max(stops), max(failovers, default=None), len(fenced), healthy, silence)
+        longest = max((silence(evidence, sender, receiver, began, end) for sender, receiver in pairs), default=0)
+        return cls(max(stops), max(failovers, default=None), len(fenced), healthy, longest)
 
     def beyond(self, controls: Sequence["Harm"]) -> Iterator[str]:
         """What no control excuses."""
@@ -79,7 +79,8 @@ class Harm:
             yield f"healthy nodes exchange no messages for {duration}"
 
 
-def _silence(evidence: Evidence, sender: int, receiver: int, began: float, end: float) -> float:
+def silence(evidence: Evidence, sender: int, receiver: int, began: float, end: float) -> float:
+    """The longest time without a delivery; infinity if it lasts until the end."""
     messages = [line for line in evidence.traffic[receiver] if line.kind == "message" and int(line.words[0]) == sender]
     times = [began, *(line.time for line in messages if began < line.time <= end)]
     return math.inf if end - times[-1] >= FRESH else max(two - one for one, two in pairwise([*times, end]))

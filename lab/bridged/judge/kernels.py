@@ -2,7 +2,18 @@
 
 from collections.abc import Iterator
 
-from lab.bridged.judge import Verdict, consoles, deliveries, describe, effects, fencing, messages, reaches_its_end
+from lab.bridged.judge import (
+    Verdict,
+    consoles,
+    deliveries,
+    describe,
+    durations,
+    effects,
+    fencing,
+    kills,
+    messages,
+    reaches_its_end,
+)
 from lab.bridged.judge.evidence import Check, Evidence, Finding
 
 
@@ -32,6 +43,7 @@ RULES = (
     messages.arrive_in_order,
     messages.flow_at_checkpoints,
     messages.outlast_short_cuts,
+    messages.outlast_calm_times,
     fencing.reaches_failed_nodes,
     fencing.spares_healthy_nodes,
     fencing.fences_once,
@@ -39,10 +51,12 @@ RULES = (
     effects.of_losses,
     effects.of_send_rates,
     effects.of_backlogs,
+    kills.are_under_load,
+    durations.are_known,
 )
 
 
-def figures(evidence: Evidence) -> dict[str, float]:
+def figures(evidence: Evidence, findings: list[Finding]) -> dict[str, float]:
     """How much was checked, and what was measured."""
     found: dict[str, float] = {"deliveries": deliveries(evidence), "consoles": len(evidence.consoles)}
     for backlog in evidence.events("backlog"):
@@ -51,14 +65,17 @@ def figures(evidence: Evidence) -> dict[str, float]:
         found["kernel_rate"] = round(rates["kernel"])
         found["ring_rate"] = round(rates["ring"])
         found["rate_ratio"] = round(rates["ring"] / rates["kernel"], 2)
-    return found
+    for trips in evidence.events("round-trips"):
+        found["kernel_round_trip"] = round(trips["kernel"] * 1000, 2)
+        found["ring_round_trip"] = round(trips["ring"] * 1000, 2)
+        found["round_trip_ratio"] = round(trips["ring"] / trips["kernel"], 2)
+    return found | kills.figures(evidence, findings) | durations.figures(evidence)
 
 
 def judge(evidence: Evidence) -> Verdict:
     """Applies all rules."""
     findings = sorted(finding for rule in RULES for finding in rule(evidence))
     stall = max((event["seconds"] for event in evidence.events("late")), default=0)
-    extent = ", ".join(f"{name} {value}" for name, value in figures(evidence).items())
-    return Verdict(
-        findings, [*describe(findings, evidence), f"{extent}; the machine stalled for at most {stall:.1f} s"]
-    )
+    extent = ", ".join(f"{name} {value}" for name, value in figures(evidence, findings).items())
+    summary = f"{extent}; the machine stalled for at most {stall:.1f} s"
+    return Verdict(findings, [*describe(findings, evidence), *kills.lines(evidence), summary])

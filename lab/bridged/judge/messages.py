@@ -109,9 +109,18 @@ def short_cuts(evidence: Evidence) -> list[Event]:
 
 def outlast_short_cuts(evidence: Evidence) -> Iterator[Finding]:
     """No client sees a node leave."""
-    for cut in short_cuts(evidence):
-        end = evidence.next_time(cut["time"], "checkpoint")
+    yield from _departures(evidence, short_cuts(evidence))
+
+
+def outlast_calm_times(evidence: Evidence) -> Iterator[Finding]:
+    """No client sees a node leave while the cluster's timers tolerate all that happens."""
+    yield from _departures(evidence, evidence.events("calm"))
+
+
+def _departures(evidence: Evidence, spans: list[Event]) -> Iterator[Finding]:
+    for span in spans:
+        end = evidence.next_time(span["time"], "checkpoint")
         for receiver, lines in evidence.traffic.items():
             for line in lines:
-                if line.kind == "left" and cut["began"] < line.time < end:
+                if line.kind == "left" and span["began"] < line.time < end:
                     yield Finding(line.time, Check.PROXY_EXPELLED, f"node{receiver} saw node{line.words[0]} leave")
