@@ -29,7 +29,7 @@ def hosts_file(shape: BridgedShape) -> str:
 def cluster_conf(shape: BridgedShape, services: Iterable[str]) -> str:
     """cluster.conf, in which rgmanager has `services`."""
     cluster = Element("cluster", name=CLUSTER, config_version="1")
-    SubElement(cluster, "cman")
+    SubElement(cluster, "cman", {name: str(seconds) for name, seconds in shape.timers.items()})
     SubElement(cluster, "fence_daemon", post_join_delay="-1")
     nodes = SubElement(cluster, "clusternodes")
     for number in shape.members:

@@ -30,6 +30,15 @@ class BridgedShape(Shape):
     """The administrator skips the guide's precautions for Pacemaker and fencing."""
     upgraded: int = 0
     """How many nodes, from the highest, start on the ring. With all of them there is no bridge."""
+    hello_timer: int = 0
+    deadnode_timeout: int = 0
+    """cman's timers in seconds, which only live kernels obey. With 0, cluster.conf does not set them."""
+
+    @property
+    def timers(self) -> dict[str, int]:
+        """Those of cman's timers that are set."""
+        timers = {"hello_timer": self.hello_timer, "deadnode_timeout": self.deadnode_timeout}
+        return {name: seconds for name, seconds in timers.items() if seconds}
 
     def name(self, host: int) -> str:
         """A host's name, which resolves to its legacy address."""

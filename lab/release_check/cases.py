@@ -142,7 +142,7 @@ def _kernels() -> Iterator[Case]:
     for name, case in kernels.CASES.items():
         command = _lab("bridged.kernels", PACKAGED, name)
         cores = WHOLE_MACHINE if case.runs_alone else KERNEL_CORES
-        yield Case(f"kernels/{name}", command, Part.BRIDGE, cores, 15, (Need.RINGBRIDGE_KERNEL,))
+        yield Case(f"kernels/{name}", command, Part.BRIDGE, cores, case.minutes, (Need.RINGBRIDGE_KERNEL,))
 
 
 def _relay() -> Iterator[Case]:

@@ -3,10 +3,11 @@
 import argparse
 import sys
 import time
+from dataclasses import replace
 from pathlib import Path
 
 from lab.bridged.installation import install
-from lab.bridged.kernels import image
+from lab.bridged.kernels import image, kills
 from lab.bridged.kernels.cases import CASES, Case
 from lab.bridged.kernels.run import Trial
 from lab.campaign import campaign, command
@@ -22,8 +23,15 @@ def _options() -> argparse.Namespace:
     parser.add_lanes(2, per_core=True)
     parser.add_output()
     parser.add_keep()
+    parser.add_argument("--kills", type=int, default=kills.COUNT, help="in the case `kills` (default: %(default)s)")
+    parser.add_argument("--token", type=int, metavar="MILLISECONDS", help="instead of each case's own")
     options = parser.parse_and_check_lanes()
-    options.cases = parser.select(CASES, options.names)
+    if options.kills < 1 or (options.token is not None and options.token < 1):
+        parser.error("--kills and --token must be at least 1")
+    options.cases = {
+        name: replace(case, kills=options.kills, token=options.token or case.token)
+        for name, case in parser.select(CASES, options.names).items()
+    }
     return options
 
 

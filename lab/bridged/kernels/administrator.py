@@ -56,6 +56,18 @@ class KernelAdministrator(Administrator):
             self._cluster.start_guest(node)
             self._start_cman(node)
 
+    def await_absence(self, node: Node) -> None:
+        """Among kernels alone, there is no bridge to ask."""
+        cluster = self._cluster
+        if any(host.upgraded for host in cluster.nodes.values()):
+            super().await_absence(node)
+        else:
+            others = cluster.healthy
+            expect("a node's removal", lambda: all(node.number not in cluster.votes_on(one).members for one in others))
+
+    def await_pacemaker_fencing(self) -> None:
+        """No Pacemaker runs."""
+
     def take_out(self, node: Node) -> None:
         """A node leaves its side cleanly, and is switched off."""
         cluster = self._cluster

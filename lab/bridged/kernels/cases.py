@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from lab.bridged.administrator import expect
 from lab.bridged.cluster import BRIDGE_UNIT
 from lab.bridged.guest import traffic
-from lab.bridged.kernels import rate
+from lab.bridged.kernels import kills, rate
 from lab.bridged.kernels.administrator import KernelAdministrator
 from lab.bridged.kernels.cluster import KernelCluster
 from lab.bridged.kernels.faults import SURE_QUIET_DROP, KernelFaults
@@ -22,6 +22,16 @@ LOSS_SEND_RATE = 10
 """At the default rate, a loss of 5 % would hit too few packets."""
 CONVERTED_TOKEN = 10_000
 """What `ringbridge convert` writes."""
+BRIDGED_TOKEN = CONVERTED_TOKEN
+"""What a cluster with cman's default timers has while it is bridged. The cases that measure durations use it."""
+CONSENSUS = 1.2
+"""In token timeouts."""
+LAST_KERNEL_PATIENCE = 38
+"""After that many seconds, an idle kernel has dropped two dead proxies, one after the other."""
+FLAPS = 10
+FLAP = 2
+"""For that many seconds, a flapping link is down, and then up."""
+FLAP_SEND_RATE = 50
 LONG_CUT = 15
 """The kernels have dropped the proxy long before its end, and a proxy repeats a packet for longer."""
 INTO_THE_CUT = 1.5
@@ -31,11 +41,17 @@ INTO_THE_CUT = 1.5
 class Course:
     """What a case works with."""
 
-    def __init__(self, cluster: KernelCluster, administrator: KernelAdministrator) -> None:
+    def __init__(self, cluster: KernelCluster, administrator: KernelAdministrator, kills: int) -> None:
         self.cluster = cluster
         self.nodes = cluster.nodes
         self.administrator = administrator
-        self.faults = KernelFaults(cluster, administrator)
+        self.kills = kills
+        self._is_control = not cluster.shape.upgraded
+
+    @property
+    def faults(self) -> KernelFaults:
+        """Those of the bridge hit the one that is active now."""
+        return KernelFaults(self.cluster, self.administrator)
 
     def step(self, text: str) -> None:
         """Names what follows, for the judge's report."""
@@ -53,6 +69,22 @@ class Course:
         self.cluster.journal.record("sending", began=began, nodes=[node.number for node in nodes], rate=per_second)
         for node in nodes:
             self.cluster.set_send_rate(node)
+
+    @contextlib.contextmanager
+    def measuring(self, quantity: str, figure: str, node: Node) -> Iterator[None]:
+        """Has the judge measure one of the `QUANTITIES` of judge/durations.py, for a fault of `node`."""
+        began = time.time()
+        yield
+        figure = f"control_{figure}" if self._is_control else figure
+        self.cluster.journal.record("span", began=began, quantity=quantity, figure=figure, node=node.number)
+
+    @contextlib.contextmanager
+    def calm(self) -> Iterator[None]:
+        """No client may see a node leave, from now until the checkpoint that follows the `with` block."""
+        began = time.time()
+        yield
+        self.cluster.journal.record("calm", began=began)
+        self.faults.recover()
 
     def await_rejoin(self) -> None:
         """Waits until every node counts every other one, which needs no messages of the clients."""
@@ -247,7 +279,119 @@ def _backlog_after_restart(course: Course) -> None:
 def _rate(course: Course) -> None:
     course.step("flood")
     rate.measure(course.cluster)
+    course.step("round trips")
+    rate.measure_round_trips(course.cluster)
     course.administrator.settle()
+
+
+def _short_timers(course: Course) -> None:
+    course.step("all nodes are quiet for 20 s")
+    with course.calm(), course.sending(0, *course.nodes.values()):
+        time.sleep(20)
+    course.step("cut for 6 s while all nodes are quiet")
+    # Only the short timeout can make the kernels drop the proxy, so this also shows that they obey it.
+    with course.sending(0, *course.nodes.values()):
+        course.faults.cut_for(6)
+        course.await_rejoin()
+    course.faults.recover()
+
+
+def _long_timers(course: Course) -> None:
+    course.step("cut node1 off for 85 s while all nodes are quiet")
+    with course.calm(), course.sending(0, *course.nodes.values()):
+        course.faults.unplug(course.nodes[1], 85)
+
+
+def _kills(course: Course) -> None:
+    course.step(f"kill the bridge {course.kills} times")
+    kills.repeat(course.cluster, course.kills)
+    course.faults.recover()
+
+
+def _ring_patience(course: Course) -> int:
+    """After that many seconds, the ring has surely formed again without the proxies of a dead bridge."""
+    return round((1 + CONSENSUS) * course.cluster.token) + 4
+
+
+def _partitions(course: Course) -> None:
+    node = course.cluster.bridge
+    long = _ring_patience(course)
+    course.step(f"kill the bridge for {long} s")
+    with course.measuring("two-quorate-sides", "two_quorate_dead", node):
+        course.faults.kill(long)
+    course.faults.recover()
+    course.step(f"cut for {long} s")
+    with course.measuring("two-quorate-sides", "two_quorate_cut", node):
+        course.faults.cut_for(long)
+    with course.measuring("return-of-quorum", "quorum_after_long_cut", node):
+        course.faults.recover()
+    course.step("cut for 6 s")
+    course.faults.cut_for(6)
+    with course.measuring("return-of-quorum", "quorum_after_short_cut", node):
+        course.faults.recover()
+
+
+def _last_kernel(course: Course) -> None:
+    node = course.nodes[1]
+    seconds = max(_ring_patience(course), LAST_KERNEL_PATIENCE)
+    course.step(f"kill the bridge for {seconds} s while all nodes are quiet")
+    with course.sending(0, *course.nodes.values()), course.measuring("two-quorate-sides", "two_quorate_idle", node):
+        course.faults.kill(seconds)
+    course.faults.recover()
+
+
+def _takeovers(course: Course) -> None:
+    administrator = course.administrator
+    first, second, _ = course.nodes.values()
+    course.step("give node1 the majority")
+    administrator.set_votes(second, 0)
+    administrator.set_votes(first, 2)
+    administrator.settle()
+    node = course.cluster.bridge
+    course.step("the active bridge's node is cut off")
+    with (
+        course.measuring("two-quorate-sides", "two_quorate_pair", node),
+        course.measuring("silence", "silence_cut", node),
+    ):
+        course.faults.lose_active_host(is_crash=False)
+    course.step("the active bridge's node loses power")
+    with course.measuring("silence", "silence_power", course.cluster.bridge):
+        course.faults.lose_active_host(is_crash=True)
+
+
+def _failures_among_kernels(course: Course) -> None:
+    node = course.nodes[3]
+    course.step("node3 is cut off")
+    with (
+        course.measuring("two-quorate-sides", "two_quorate", node),
+        course.measuring("silence", "silence_cut", node),
+        course.faults.late_fence(node),
+    ):
+        course.faults.split_off(node)
+    course.step("node3 is cut off while all nodes are quiet")
+    with (
+        course.faults.late_fence(node),
+        course.sending(0, *course.nodes.values()),
+        course.measuring("two-quorate-sides", "two_quorate_idle", node),
+    ):
+        course.faults.split_off(node)
+    course.step("node3 loses power")
+    with course.measuring("silence", "silence_power", node):
+        course.faults.crash(node)
+
+
+def _flapping(course: Course) -> None:
+    cluster, sender = course.cluster, course.nodes[3]
+    course.step(f"node3's link flaps {FLAPS} times")
+    # A kernel blocks its client while the link is down, so the judge cannot require this rate.
+    cluster.set_send_rate(sender, FLAP_SEND_RATE)
+    with course.measuring("delay", "flapping_delay", sender):
+        course.faults.flap(sender, FLAP, FLAPS)
+        newest = _newest(sender, "sent")
+        readers = [node for node in course.nodes.values() if node is not sender]
+        expect("the backlog", lambda: all(_newest(node, "message", str(sender.number)) >= newest for node in readers))
+    cluster.set_send_rate(sender)
+    course.faults.recover()
 
 
 @dataclass(frozen=True)
@@ -263,12 +407,27 @@ class Case:
     """The bridge has a host of its own instead of the highest node, whose failure it can then fence."""
     runs_alone: bool = False
     """It measures, so no other cluster may share the machine."""
+    hello_timer: int = 0
+    deadnode_timeout: int = 0
+    """In seconds, or 0 for the default."""
+    socket_bytes: int = 0
+    """The size of the kernels' sockets, or 0 for the default."""
+    kills: int = kills.COUNT
+    """For the case of that name."""
+    minutes: int = 15
+    """Its timeout in the release check."""
 
     @property
     def shape(self) -> BridgedShape:
         """The cluster at the start."""
         return BridgedShape(
-            self.nodes, self.token, pacemaker=False, standby=not self.has_bridge_host, upgraded=self.upgraded
+            self.nodes,
+            self.token,
+            pacemaker=False,
+            standby=not self.has_bridge_host,
+            upgraded=self.upgraded,
+            hello_timer=self.hello_timer,
+            deadnode_timeout=self.deadnode_timeout,
         )
 
     def __str__(self) -> str:
@@ -290,5 +449,15 @@ CASES = {
     "expected-votes-in-cut": Case(_expected_votes_in_cut, nodes=4),
     "expected-votes-on-kernels": Case(_expected_votes_on_kernels, nodes=4),
     "votes-in-cut": Case(_votes_in_cut),
+    "short-timers": Case(_short_timers, hello_timer=1, deadnode_timeout=4),
+    "long-timers": Case(_long_timers, upgraded=2, deadnode_timeout=100),
+    "long-timers-control": Case(_long_timers, upgraded=0, deadnode_timeout=100),
+    "partitions": Case(_partitions, token=BRIDGED_TOKEN),
+    "last-kernel": Case(_last_kernel, upgraded=2, token=BRIDGED_TOKEN, has_bridge_host=True),
+    "takeovers": Case(_takeovers, upgraded=2, token=BRIDGED_TOKEN),
+    "failures-control": Case(_failures_among_kernels, upgraded=0),
+    "flapping": Case(_flapping, token=BRIDGED_TOKEN),
+    "flapping-control": Case(_flapping, upgraded=0),
     "rate": Case(_rate, runs_alone=True),
+    "kills": Case(_kills, token=BRIDGED_TOKEN, runs_alone=True, socket_bytes=kills.SOCKET_BYTES, minutes=30),
 }

@@ -17,6 +17,7 @@ from lab.harness import Laboratory, System
 
 BRIDGE_COROSYNC_CONF = "/etc/ringbridge/corosync.conf"
 """As under the driver, the bridge has a copy of its own, which a change of votes leaves alone."""
+STONITH_ADMIN = "/usr/sbin/stonith_admin"
 
 
 class KernelCluster(BridgedCluster):
@@ -32,6 +33,8 @@ class KernelCluster(BridgedCluster):
         self.votes = dict.fromkeys(shape.members, 1)
         """What the administrator has given each node."""
         self.expected_votes = shape.nodes
+        self.socket_bytes = 0
+        """Unless it is 0, the size of a socket in the guests that boot afterwards."""
         self._image = image
 
     def _is_guest(self, node: Node) -> bool:
@@ -55,6 +58,8 @@ class KernelCluster(BridgedCluster):
             node.write(BRIDGE_YAML, configuration.bridge_yaml(self.shape, BRIDGE_COROSYNC_CONF))
         if node.upgraded:
             self.write_votes(node)
+            # A standby bridge asks Pacemaker to fence, and that tool would spend 18 s on finding that none runs.
+            node.host.path(STONITH_ADMIN).unlink(missing_ok=True)
 
     def write_votes(self, node: Node) -> None:
         """Puts the votes of an upgraded node into its own corosync.conf."""
@@ -66,6 +71,8 @@ class KernelCluster(BridgedCluster):
         self.journal.record("guest", node=node.number, boot=node.boots)
         machine = Machine(node, self._image, self.shape.legacy_address(node.number), partial(self.request_fence, node))
         self.kernels[node.number] = Kernel(machine, node.number, self.shape)
+        if self.socket_bytes:
+            self.kernels[node.number].enlarge_sockets(self.socket_bytes)
 
     def set_send_rate(self, node: Node, rate: float = 1 / traffic.PERIOD) -> None:
         """Sets how many messages a node's client sends per second."""

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from lab.bridged.administrator import Stuck, expect
 from lab.bridged.cluster import BRIDGE_UNIT
 from lab.bridged.faults import Faults
+from lab.bridged.kernels.cluster import KernelCluster
 from lab.cluster.node import Node
 from lab.harness import run
 
@@ -20,7 +21,9 @@ SURE_QUIET_DROP = 27
 
 
 class KernelFaults(Faults):
-    """An outage lasts for its seconds, and the `with` block runs at its start. None waits for the recovery."""
+    """An outage lasts for its seconds, and the `with` block runs at its start. It does not wait for the recovery."""
+
+    _cluster: KernelCluster
 
     @contextlib.contextmanager
     def _outage(self, seconds: float, drops_after: float, only: Node | None = None) -> Iterator[None]:
@@ -56,6 +59,34 @@ class KernelFaults(Faults):
         with self._outage(seconds, SURE_DROP, only=kernel):
             pass
         repair()
+
+    def unplug(self, node: Node, seconds: float) -> None:
+        """The switch discards all frames from and to a node, for less time than its peers wait."""
+        self._cluster.connect(node, False)
+        time.sleep(seconds)
+        self._cluster.connect(node, True)
+
+    def flap(self, node: Node, seconds: float, count: int) -> None:
+        """A node's link is up and then down, for `seconds` each."""
+        began = time.time()
+        # The period must not drift towards `hello_timer`, or the link could be down for every HELLO.
+        for change in range(1, 2 * count + 1):
+            time.sleep(max(0, began + change * seconds - time.time()))
+            self._cluster.connect(node, change % 2 == 0)
+
+    @contextlib.contextmanager
+    def late_fence(self, node: Node) -> Iterator[None]:
+        """A node fails in the `with` block, at whose end the power switch obeys. The node then returns."""
+        times_fenced = self._fail(node)
+        with self._cluster.power:
+            yield
+        self._await_fencing(node, times_fenced)
+
+    def split_off(self, node: Node) -> None:
+        """A kernel runs on without a network. Returns when it has lost quorum, and the others have dropped it."""
+        self._cluster.connect(node, False)
+        expect("the loss of quorum", lambda: not self._cluster.kernels[node.number].has_quorum)
+        self._administrator.await_absence(node)
 
     def stall(self, seconds: float) -> None:
         """SIGSTOP and SIGCONT. The unit's watchdog is not played, so the bridge goes on with an outdated view."""

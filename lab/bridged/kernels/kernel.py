@@ -26,6 +26,8 @@ class Kernel:
         machine.write("/etc/hosts", f"{shape.legacy_address(number)} {machine.name}")
         machine.write(traffic.SEND_RATE, 1 / traffic.PERIOD)
         machine.write(READ_RATE, 0)
+        # This cman_tool does not read them from cluster.conf.
+        self._set_timers(shape.timers)
 
     def join(self, forms_cluster: bool) -> None:
         """Returns when the node is a member. The client binds its port once the cluster has quorum."""
@@ -43,6 +45,10 @@ class Kernel:
         for name, seconds in timers.items():
             self.machine.write(f"/proc/cluster/config/cman/{name}", seconds)
 
+    def enlarge_sockets(self, size: int) -> None:
+        """Applies to the sockets that are opened afterwards."""
+        self.machine.write("/proc/sys/net/core/rmem_default", size)
+
     def leave(self) -> None:
         """Stops the client, and leaves the fence domain and the cluster."""
         for pid in self._programs:
@@ -53,6 +59,11 @@ class Kernel:
     def is_in_fence_domain(self) -> bool:
         """Whether the fence domain has this node, and is neither changing nor recovering."""
         return " run " in self.machine.run("cman_tool services")
+
+    @property
+    def has_quorum(self) -> bool:
+        """As cman_tool shows it."""
+        return "Activity blocked" not in self.machine.run("cman_tool status")
 
     @property
     def votes(self) -> votes.Votes:

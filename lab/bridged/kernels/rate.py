@@ -1,4 +1,4 @@
-"""Measures how fast a kernel's program can send to the ring, beside how fast it can send to another kernel."""
+"""Measures the rate and the round trip from a kernel's program to the ring, beside those to another kernel."""
 
 import queue
 import statistics
@@ -13,6 +13,8 @@ from lab.ports.programs import Child
 
 PORT = 43
 COUNT = 3000
+TRIP_PORT = 44
+TRIPS = 1000
 ROUNDS = 5
 SENDER, KERNEL, RING = 1, 2, 3
 SOCKET_BYTES = 4_000_000
@@ -53,7 +55,7 @@ def _await(lines: queue.Queue[str], expected: str) -> None:
 def measure(cluster: KernelCluster) -> None:
     """Records the median of each rate. The two take turns, so that a change of the load affects both."""
     sender, receiver = (cluster.kernels[number].machine for number in (SENDER, KERNEL))
-    receiver.write("/proc/sys/net/core/rmem_default", SOCKET_BYTES)
+    cluster.kernels[KERNEL].enlarge_sockets(SOCKET_BYTES)
     receiver.start(f"flood {PORT}")
     receivers = {KERNEL: receiver.floods, RING: _RingReceiver(cluster).lines}
     for lines in receivers.values():
@@ -66,3 +68,22 @@ def measure(cluster: KernelCluster) -> None:
             _await(lines, f"received {COUNT}")
             rates[target].append(COUNT / (time.monotonic() - began))
     cluster.journal.record("rates", kernel=statistics.median(rates[KERNEL]), ring=statistics.median(rates[RING]))
+
+
+def measure_round_trips(cluster: KernelCluster) -> None:
+    """Records the median of each time, again in turns."""
+    sender, receiver = (cluster.kernels[number].machine for number in (SENDER, KERNEL))
+    receiver.start(f"bounce {TRIP_PORT}")
+    _await(receiver.floods, "bound")
+    program, host = "/usr/bin/ring-bounce", cluster.nodes[RING].host
+    must("cc", "-O1", "-Wall", "-Werror", "-o", host.path(program), Path(__file__).with_name("ring_bounce.c"), "-lcpg")
+    lines: queue.Queue[str] = queue.Queue()
+    Child(host, program, TRIP_PORT, on_line=lambda line: lines.put(line.strip()))
+    _await(lines, "bound")
+    times: dict[int, list[float]] = {KERNEL: [], RING: []}
+    for _ in range(ROUNDS):
+        for target, own in times.items():
+            began = time.monotonic()
+            sender.run(f"bounce {TRIP_PORT} {target} {TRIPS}")
+            own.append((time.monotonic() - began) / TRIPS)
+    cluster.journal.record("round-trips", kernel=statistics.median(times[KERNEL]), ring=statistics.median(times[RING]))

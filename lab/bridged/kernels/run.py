@@ -40,12 +40,13 @@ class Trial:
         self._run(case, directory)
         evidence = Evidence.read(directory)
         verdict = kernels.judge(evidence)
-        report_figures(runs=1, damage=verdict.damage, **kernels.figures(evidence))
+        report_figures(runs=1, damage=verdict.damage, **kernels.figures(evidence, verdict.findings))
         return Result(Outcome.FAIL if verdict.findings else Outcome.PASS, verdict.lines)
 
     def _run(self, case: Case, directory: Path) -> None:
         with Laboratory(directory) as laboratory, Journal(directory) as journal:
             cluster = KernelCluster(case.shape, self.installation, self.image, laboratory, journal)
+            cluster.socket_bytes = case.socket_bytes
             with cluster.running(directory), Observer(cluster) as observer:
                 administrator = KernelAdministrator(cluster, observer)
                 has_begun = False
@@ -53,7 +54,7 @@ class Trial:
                     administrator.begin()
                     has_begun = True
                     administrator.settle()
-                    case.follow(Course(cluster, administrator))
+                    case.follow(Course(cluster, administrator, case.kills))
                     journal.record("finished")
                 except (Stuck, LaboratoryError, OSError) as error:
                     # A crashed or fenced node can make the laboratory fail, and a second attempt must not hide that.
