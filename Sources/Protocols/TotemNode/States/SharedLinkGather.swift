@@ -13,10 +13,10 @@ extension TotemNode {
     private var nativeCandidates: NodeList { NodeList(gathering.candidates.nodes.filter(isNative)) }
 
     /// Records the processors that natives consider failed. A companion's list counts as a native's, unless it names
-    /// all natives.
+    /// all natives. So does its LEAVE, which can arrive after the host has forgotten that it was a companion.
     mutating func noteAccusations(in join: ReceivedJoin) {
         guard companions != nil, !join.failed.contains(nodeID), !gathering.failed.contains(join.sender),
-            isNative(join.sender) || join.processors.subtracting(join.failed).nodes.contains(where: isNative)
+            join.processors.subtracting(join.failed).nodes.contains(where: isNative)
         else { return }
         gathering.accused.merge(join.failed)
     }
