@@ -60,6 +60,23 @@ import TotemWire
         #expect(lab.isQuorate(1) && !lab.isQuorate(3))
     }
 
+    /// A member of RHEL 5 counts the votes of its own file unless it is told otherwise, and keeps what it was told.
+    @Test(.slow) func membersOfRHEL5CountTheVotesThatAProxyHasNow() {
+        let lab = start(.openais080)
+        lab.cutLegacy(true, [1])
+        #expect(lab.run(atMost: .seconds(60)) { !$0.isQuorate(3) })
+        lab.crash(3)
+        lab.run(for: .seconds(20))
+        lab.startTotem(3)
+        #expect(overlap(in: lab) == .zero)
+        #expect(lab.totemMembers(3).contains(2))
+        lab.leaveLegacy(2)
+        lab.cutLegacy(false)
+        lab.run(for: .seconds(60))
+        lab.startTotem(2)
+        #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: $0.nodes) }, "\(lab.description)")
+    }
+
     @Test(arguments: [true, false]) func theFirstUpgradedNodeHasQuorumOnlyOnceTheKernelsCountIt(hasOwnHost: Bool) {
         let lab = Lab(nodes: [1, 2, 3])
         for id: UInt32 in 1...2 { lab.startLegacy(id) }

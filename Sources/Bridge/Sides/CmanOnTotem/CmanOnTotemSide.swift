@@ -130,6 +130,10 @@ struct CmanOnTotemSide: RingSide {
         settings.twoNode = file.twoNode
         settings.configVersion = file.version
         settings.standsIn = true
+        if generation == .openais080 {
+            settings.votesInFile = file.votes[identity.id]
+            settings.mayHaveChangedVotes = ring.ringSequences[identity.id] != nil
+        }
         configuration.cman = settings
         configuration.bootTime = settings.joinTime &* 1_000_000_000
     }

@@ -31,6 +31,10 @@ public struct CmanOnTotemConfiguration: Sendable, Hashable {
     /// ports, and other members' barrier and vote messages (`CmanSighting`). It never disallows a node. Whenever it has
     /// lost every native member it adopts a new join time: it has no state, so no member needs to reject it.
     public var standsIn = false
+    /// For a proxy beside cman 2: the votes that the members read for its node in their own files.
+    package var votesInFile: UInt32?
+    /// For the same: whether a member may count other votes than those, because it was told so.
+    package var mayHaveChangedVotes = false
 
     /// A node of cluster `clusterName` with the `votes` of its nodes, that joined at `joinTime`.
     public init(_ release: Release, clusterName: String, votes: [UInt32: UInt32], joinTime: UInt64) {

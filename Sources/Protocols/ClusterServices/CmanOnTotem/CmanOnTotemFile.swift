@@ -59,6 +59,7 @@ extension CmanOnTotemService {
     private mutating func apply(_ file: CmanOnTotemFile) {
         configuration.configVersion = file.version
         configuration.twoNode = file.twoNode
+        if configuration.votesInFile != nil { configuration.votesInFile = file.votes[id] }
         for (node, votes) in file.votes {
             nodes[node, default: CmanOnTotemNode(expectedVotes: configuration.expectedVotes)].votes = votes
             if let expected = file.expectedVotes { nodes[node]?.expectedVotes = expected }

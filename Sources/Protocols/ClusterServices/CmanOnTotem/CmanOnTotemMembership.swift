@@ -136,6 +136,7 @@ extension CmanOnTotemService {
     /// This node leaves for `reason`: 0 it goes down, 3 it is removed and quorum may fall.
     func leave(reason: UInt16, into outbox: inout Outbox) {
         sendCommand(.leave(CmanOnTotemLeave(reason: reason)), into: &outbox)
+        restoreOwnVotes(into: &outbox)
     }
 
     /// Kills `node` for an administrator. Returns false if it is not a member.

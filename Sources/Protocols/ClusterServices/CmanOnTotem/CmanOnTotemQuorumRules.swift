@@ -129,7 +129,27 @@ extension CmanOnTotemService {
     mutating func announce(votes: UInt32, of node: UInt32, into outbox: inout Outbox, _ effects: inout ProcessorEffects)
     {
         nodes[node]?.votes = votes
+        if node == id { configuration.mayHaveChangedVotes = true }
         recalculate(allowDecrease: true, into: &outbox, &effects)
+        send(votes: votes, of: node, into: &outbox)
+    }
+
+    /// The TRANSITION of cman 2 has no votes. A member counts those of its file, or those that it was last told, even
+    /// by an earlier proxy. So a proxy tells it before it becomes a member.
+    func repeatOwnVotes(into outbox: inout Outbox) {
+        guard let votesInFile = configuration.votesInFile, let votes = nodes[id]?.votes,
+            votes != votesInFile || configuration.mayHaveChangedVotes
+        else { return }
+        send(votes: votes, of: id, into: &outbox)
+    }
+
+    /// A proxy that has sent its LEAVE does not pass its votes on to the node itself, which may join next.
+    func restoreOwnVotes(into outbox: inout Outbox) {
+        guard let votesInFile = configuration.votesInFile, nodes[id]?.votes != votesInFile else { return }
+        send(votes: votesInFile, of: id, into: &outbox)
+    }
+
+    private func send(votes: UInt32, of node: UInt32, into outbox: inout Outbox) {
         sendCommand(
             .reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: node))),
             into: &outbox

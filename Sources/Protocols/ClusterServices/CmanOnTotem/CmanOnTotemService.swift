@@ -85,6 +85,8 @@ package struct CmanOnTotemService: Sendable {
             return
         }
         unreadTransitions.removeAll()
+        // A change of votes lets quorum fall, so it must not follow a mere departure.
+        if missing.isEmpty || !membership.joined.isEmpty { repeatOwnVotes(into: &outbox) }
         sendCommand(.transition(transition), into: &outbox)
         if configuration.standsIn, announcedJoinTime == nil {
             announcedJoinTime = configuration.joinTime
