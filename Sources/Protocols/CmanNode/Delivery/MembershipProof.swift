@@ -95,8 +95,9 @@ extension CmanNode {
         noteCounted()
         var isAnswer = false
         if case .hello(let hello) = packet.body {
-            // A kernel's regular HELLOs are seconds apart.
-            isAnswer = table[index].lastProof.map { now - $0 < configuration.timers.retransmit } ?? false
+            // A kernel's regular HELLOs are further apart.
+            let window = min(configuration.timers.retransmit, configuration.timers.hello / 2)
+            isAnswer = table[index].lastProof.map { now - $0 < window } ?? false
             table[index].lastProof = now
             if sharesView(of: hello) {
                 table[index].owesCanvass = false
@@ -108,21 +109,41 @@ extension CmanNode {
             outstanding?.isWithheld = false
             transmit(current.message, into: &effects)
         } else if table[index].copyDue == current.sequence, table[index].owes(current.sequence) {
-            if case .startTrans = packet.body {
-                // A master that has just given this node up still sends the STARTTRANS of a join that it had begun.
-                let longestWait = configuration.timers.acknowledgementTimeout - configuration.timers.retransmit
-                guard now - current.launched < longestWait else { return }
-            }
-            if current.message.isReconfig, !allowsCopyOfChange(after: packet.body, since: current.launched) { return }
-            if case .hello = packet.body, !isAnswer, current.message.goesToEachMember {
-                // A kernel drops silent nodes right after its regular HELLO, and only a HELLO ends their silence
-                // (membership.c:2860, 3011@cman-kernel).
-                if role.isMember { sendHello(into: &effects) }
-                return askForHello(from: table[index].id, into: &effects)
-            }
+            if case .hello = packet.body { return sendCopy(of: current, to: index, isAnswer: isAnswer, into: &effects) }
+            // A kernel sends the start of a join as soon as its previous message has timed out, which is just when it
+            // drops the nodes that have not acknowledged that. So this only replaces the HELLO for a new PORTCLOSED.
+            guard current.retries == 0, !current.message.isReconfig else { return }
             table[index].copyDue = 0
             transmit(current.message, to: index, into: &effects)
         }
+    }
+
+    /// Sends the copy that is due for the member at `index`, whose HELLO has just counted this node.
+    private mutating func sendCopy(
+        of current: OutstandingMessage,
+        to index: Int,
+        isAnswer: Bool,
+        into effects: inout CmanEffects
+    ) {
+        let timers = configuration.timers
+        let age = now - current.launched
+        // The canvass has kept the members from dropping this node for its silence, but only for so long.
+        if current.message.isReconfig, age >= timers.deadNode - timers.retransmit * 2 { return }
+        // In a transition, members answer no request, and do not look for silent nodes either.
+        let mayBeDropped =
+            role.isMember && (current.message.goesToEachMember || age >= timers.deadNode - timers.hello * 2)
+        guard isAnswer || !mayBeDropped && !current.message.isReconfig else {
+            // A kernel drops silent nodes right after its regular HELLO, and only a HELLO ends their silence
+            // (membership.c:2860, 3011@cman-kernel).
+            if role.isMember { sendHello(into: &effects) }
+            guard age > MembershipProof.freshness else { return askForHello(from: table[index].id, into: &effects) }
+            // Kernels that have joined together send their HELLOs together, so another may be dropping this node now.
+            if !current.owesEnquiry { self.timers[.retransmit] = now + MembershipProof.freshness }
+            outstanding?.owesEnquiry = true
+            return
+        }
+        table[index].copyDue = 0
+        transmit(current.message, to: index, into: &effects)
     }
 
     /// Acknowledgements for a message that needs proof are overdue.
@@ -138,7 +159,8 @@ extension CmanNode {
         }
         // After that the regular HELLOs will do. A kernel panics if too many membership messages queue up while its
         // membership thread is blocked (cnxman.c:751-764@cman-kernel).
-        if now - current.launched < configuration.timers.acknowledgementTimeout {
+        if current.owesEnquiry || now - current.launched < configuration.timers.acknowledgementTimeout {
+            outstanding?.owesEnquiry = false
             askForHello(owing: current.sequence, into: &effects)
         }
     }

@@ -64,6 +64,8 @@ struct OutstandingMessage: Sendable {
     var retries = 0
     /// It has not been transmitted yet, for lack of proof that this node still counts as a member.
     var isWithheld = false
+    /// A member has sent a regular HELLO, and is to be asked for another when the next copy is due.
+    var owesEnquiry = false
 }
 
 /// Storage for datagrams, in slots that are reused.

@@ -128,13 +128,6 @@ extension CmanNode {
         changes.canvass = .due
     }
 
-    /// Whether `evidence` allows a copy of a RECONFIG that was first sent at `launched`. The start of a join can be
-    /// stale. So can a HELLO, once its sender may be about to drop this node for its silence.
-    func allowsCopyOfChange(after evidence: CmanBody, since launched: Instant) -> Bool {
-        guard case .hello = evidence else { return false }
-        return now - launched < configuration.timers.deadNode - configuration.timers.retransmit * 2
-    }
-
     // MARK: Applying a change
 
     /// Whether a reconfiguration is allowed: it must neither lose quorum nor allow a split brain
