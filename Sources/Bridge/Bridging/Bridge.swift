@@ -134,8 +134,7 @@ public struct Bridge: Sendable {
         case .missed(let node, let target, let port):
             missed(port: port, target: target, of: node, from: side, at: now, into: &actions)
         case .interrupted(let node): interrupt(node, ports: configuration.ports, from: side, at: now, into: &actions)
-        case .possiblyInterrupted(let node):
-            if natives[side][node] != nil { queues[side.other][node, default: SendQueue()].appendDoubt() }
+        case .possiblyInterrupted(let node): doubt(node, from: side, at: now, into: &actions)
         case .uninterrupted(let node):
             queues[side.other][node]?.dismissDoubts()
             dispatch(node, to: side.other, at: now, into: &actions)

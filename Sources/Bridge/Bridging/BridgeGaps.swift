@@ -38,6 +38,16 @@ extension Bridge {
         dispatch(sender, to: side.other, at: now, into: &actions)
     }
 
+    /// Messages of `sender` may be missing after those that are queued now. Its side can only prove that it has waited
+    /// for the proxies that are members, and not that it has had nothing queued for one that it has dropped.
+    mutating func doubt(_ sender: UInt32, from side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
+        if proxies[side].values.contains(where: { !$0.isMember && $0.lastLoss != nil }) {
+            interrupt(sender, ports: configuration.ports, from: side, at: now, into: &actions)
+        } else if natives[side][sender] != nil {
+            queues[side.other][sender, default: SendQueue()].appendDoubt()
+        }
+    }
+
     /// The members of `side` have dropped the proxy of `node`, and have not waited for it since.
     mutating func noteGaps(
         ofLostProxy node: UInt32,
