@@ -286,6 +286,12 @@ final class Lab {
         setLoss(0)
     }
 
+    /// Cuts or restores what native legacy member `source` sends to `target`.
+    func cutLegacy(_ isCut: Bool, from source: UInt32, to target: UInt32) {
+        let hosts = legacyCluster.hosts
+        network.setBlocked(isCut, from: hosts[host(source)].number, to: hosts[host(target)].number)
+    }
+
     /// Isolates a ring member for `interval`.
     func isolateTotem(_ id: UInt32, for interval: Interval, then: () -> Void = {}) {
         network.isolate([totemCluster.hosts[host(id)].number])

@@ -43,6 +43,26 @@ import Testing
         expectBriefLossOfQuorum(lab)
     }
 
+    /// Kernel 1 drops everybody else, and kernel 2 hears nothing of that. `Lab` fails a join that would crash it.
+    @Test(.slow, arguments: [100, 1000, 3000, 8000] as [Int64])
+    func noProxyRejoinsWhileAStrayKernelCountsIt(milliseconds: Int64) {
+        let lab = halves()
+        func cut(_ isCut: Bool) {
+            lab.cutLegacy(isCut, [2])
+            lab.cutLegacy(isCut, from: 1, to: 2)
+            lab.cutLegacy(isCut, from: 2, to: 1)
+        }
+        cut(true)
+        lab.cutLegacy(true, [1], toBridge: false)
+        lab.sendFromLegacy(1, numbers: 1...1)
+        #expect(lab.run(atMost: .seconds(20)) { $0.legacyMembers(1) == [1] })
+        lab.cutLegacy(false, [1])
+        lab.run(for: .milliseconds(milliseconds))
+        cut(false)
+        // Kernel 2 may claim quorum until it has given up its own transition.
+        #expect(lab.run(atMost: .seconds(240)) { $0.legacyMembers(1) == [1, 3, 4] }, "\(lab.description)")
+    }
+
     /// A live kernel lost its first 13 answers while it waited for ARP.
     @Test func aJoiningKernelMayMissTheFirstPings() throws {
         let lab = halves()

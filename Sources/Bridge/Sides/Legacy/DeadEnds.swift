@@ -73,7 +73,7 @@ extension LegacySide {
         proxies.indices.filter { proxies[$0].isMember && !proxies[$0].isLeaving && proxies[$0].end == nil }
     }
 
-    private func view(_ index: Int) -> Set<UInt32> {
+    func view(_ index: Int) -> Set<UInt32> {
         Set(proxies[index].node.members.lazy.filter { $0.state == .member }.map(\.id))
     }
 

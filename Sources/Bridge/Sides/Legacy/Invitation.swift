@@ -80,16 +80,17 @@ extension LegacySide {
         }
     }
 
-    /// Replays the last HELLO to the proxy that has waited longest, once the link has passed its test.
+    /// Replays the last HELLO to the proxy that has waited longest, once the link has passed its test and no
+    /// kernel can still count that proxy.
     mutating func inviteNext(at now: Instant, into effects: inout BridgeEffects) {
         guard invitation.isOpen else { return }
         invitation.isOpen = false
+        let waiting = proxies.indices.filter { proxies[$0].isWaitingForHello }
+            .sorted { proxies[$0].invited < proxies[$1].invited }
         guard !isJoinUnderWay(at: now), authority.map({ proxies[$0].node.isInTransition }) != true,
             let (datagram, source, interface) = invitation.hello(at: now, notOlderThan: invitationLifetime),
-            let index = proxies.indices.filter({ proxies[$0].isWaitingForHello }).min(by: {
-                proxies[$0].invited < proxies[$1].invited
-            }),
-            isLinkGood(for: index, members: invitation.members, at: now)
+            let tester = waiting.first, isLinkGood(for: tester, members: invitation.members, at: now),
+            let index = forgottenProxies(among: waiting, at: now, into: &effects).first
         else { return }
         proxies[index].invited = now
         let count = effects.effects.count

@@ -34,6 +34,7 @@ struct LegacySide: EngineSide {
     var rivalry = MasterRivalry()
     var rollCall = RollCall()
     var staleVotes = StaleVotes()
+    var staleViews = StaleViews()
     var tally = LegacyTally()
     var linkTest: LinkTest?
     var linkVerdict = LinkVerdict()
@@ -201,6 +202,7 @@ struct LegacySide: EngineSide {
         // The node's own host is sending again.
         if former.remove(sender) != nil { isStale = true }
         tally.count(packet.body, from: sender, at: now)
+        staleViews.note(packet.body, from: sender, at: now)
         reviewResumption(packet.body, from: sender, at: now, into: &effects)
         if case .leave = packet.body { reports.append(.stopped(sender)) }
         switch packet.body {
@@ -228,6 +230,7 @@ struct LegacySide: EngineSide {
             guard case .hello(let hello) = packet.body else { return }
             deadEnds.note(hello, from: sender, at: now, configuration.legacy.timers)
             noteRollCallAnswer(from: sender, at: now)
+            repeatProbes(of: sender, after: hello, at: now)
             if packet.header.targetID == 0 {
                 if !invitation.passesOver(source, at: now, lifetime: invitationLifetime) {
                     invitation.keep(datagram, members: Int(hello.members), from: source, interface: interface, at: now)
@@ -371,6 +374,7 @@ struct LegacySide: EngineSide {
             engine.closePort(port, at: now, into: &engineEffects)
         }
         former.remove(identity.id)
+        staleViews.forget(identity.id)
         let position = proxies.firstIndex { $0.id > identity.id } ?? proxies.endIndex
         isStale = true
         proxies.insert(LegacyProxy(identity: identity, addresses: node.legacyAddresses, node: engine), at: position)
@@ -447,6 +451,7 @@ struct LegacySide: EngineSide {
             former.insert(proxy.id)
             proxyEnds[proxy.id] = now
             prober.forget(proxy.id)
+            if proxy.node.id != 0 { staleViews.noteEnd(ofProxy: proxy.id, at: now) }
         }
         proxies.removeAll(where: isUnwanted)
         shareLink()
@@ -459,7 +464,7 @@ struct LegacySide: EngineSide {
         isStale = false
         revision += 1
         compareProxies(at: now)
-        reportMembers()
+        reportMembers(at: now)
         noteSilence(at: now)
         reportQuorum()
         rollCall.heedsSilence = natives.count > 1 || canHaveOwnQuorum(members: 1)
@@ -488,9 +493,9 @@ struct LegacySide: EngineSide {
     }
 
     /// Compares the members that are known now with those that were reported.
-    mutating func reportMembers() {
-        let now = presentMembers()
-        for id in natives.keys.sorted() where now[id] == nil {
+    mutating func reportMembers(at now: Instant) {
+        let present = presentMembers()
+        for id in natives.keys.sorted() where present[id] == nil {
             natives[id] = nil
             received.forget(id, keepRestored: false)
             continuity[id] = nil
@@ -501,8 +506,8 @@ struct LegacySide: EngineSide {
             if departure == .died || departure == .killed { staleVotes.hasVictim = true }
             reports.append(.memberDown(id, departure))
         }
-        for id in now.keys.sorted() {
-            guard let member = now[id] else { continue }
+        for id in present.keys.sorted() {
+            guard let member = present[id] else { continue }
             if let known = natives[id] {
                 guard known != member else { continue }
                 reports.append(.memberChanged(member))
@@ -510,6 +515,8 @@ struct LegacySide: EngineSide {
                 received.forget(id, keepRestored: true)
                 // It has restarted since its last HELLO, so the pause after that says nothing about the network.
                 if authority != nil { observer.forget(id) }
+                // The end of a transition brings a survey, but a former proxy's node is recognised only by its HELLO.
+                if let authority, !proxies[authority].node.isInTransition { prober.probeNow(at: now) }
                 reports.append(.memberUp(member))
             }
             natives[id] = member

@@ -13,6 +13,8 @@ extension LegacySide {
             isStale = true
             proxies[index].isMember = true
             invitation.noteAdmission()
+            staleViews.noteJoin(of: proxy)
+            staleViews.noteView(view(index))
             if proxies[index].isHeir {
                 proxies[index].farewell = (.down, now)
                 return
@@ -40,6 +42,7 @@ extension LegacySide {
         case .transitionEnded:
             isStale = true
             invitation.isOpen = true
+            staleViews.noteView(view(index))
             farewells.transitionEnded = now
             if let start = proxies[index].transitionStart.take() { observer.noteTransition(start...now) }
             if isAuthority { staleVotes.hasVictim = false }
@@ -114,7 +117,7 @@ extension LegacySide {
         {
         case .new(let receipt):
             // If this proxy knows a sender that has not been reported yet, report the sender first.
-            if natives[message.source] == nil { reportMembers() }
+            if natives[message.source] == nil { reportMembers(at: now) }
             if receipt != nil { effects.report(.storeReliableSequence(sender: message.source, message.sequence)) }
             if receipt != nil, continuity[message.source]?.doubtsMessage(at: now) == true {
                 reports.append(.possiblyInterrupted(message.source))

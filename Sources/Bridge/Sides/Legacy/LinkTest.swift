@@ -113,6 +113,12 @@ extension LegacySide {
         switch CmanPacket(shapeOf: datagram).body {
         case .ack where isTester:
             guard let header = try? CmanHeader(reading: datagram), header.cluster == clusterNumber else { return false }
+            // Even a kernel that the others have dropped answers.
+            if let node = UInt32(exactly: header.sourceID), self.index(of: node) == nil,
+                observer.addresses[node]?.contains(source) == true
+            {
+                staleViews.hear(node, at: now)
+            }
             let limit = 2 * configuration.legacy.timers.maxNodes
             return linkTest?.recordAnswer(header, from: source, limit: limit) ?? false
         case .joinConf where proxies[index].isAsking && isConfigured(source):

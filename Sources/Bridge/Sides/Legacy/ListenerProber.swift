@@ -1,5 +1,6 @@
 import Bridging
 import CmanNode
+import CmanWire
 import EngineKit
 
 /// Tracks the queries for listeners on the ports of native members.
@@ -20,6 +21,8 @@ struct ListenerProber: Sendable {
     private var pending: [Probe: (proxy: UInt32, began: Instant)] = [:]
     /// When the last probe that was answered had begun.
     private var answers: [Probe: Instant] = [:]
+    /// The nodes that have left a probe unanswered since the last round.
+    private(set) var silentNodes: Set<UInt32> = []
 
     init(_ configuration: BridgeEngineConfiguration) {
         polls = configuration.totem.cman != nil
@@ -34,6 +37,7 @@ struct ListenerProber: Sendable {
     mutating func takeDuePorts(at now: Instant) -> Set<UInt8>? {
         guard let nextDeadline, nextDeadline <= now else { return nil }
         self.nextDeadline = polls ? now + Self.period : nil
+        silentNodes = []
         defer { watched = PortMask() }
         return namedPorts.union(watched.ports)
     }
@@ -47,6 +51,7 @@ struct ListenerProber: Sendable {
 
     mutating func end(_ probe: Probe, isListening: Bool?) {
         if isListening != false { watch(probe.port) }
+        if isListening == nil { silentNodes.insert(probe.node) }
         if let began = pending.removeValue(forKey: probe)?.began, isListening != nil { answers[probe] = began }
     }
 
@@ -67,6 +72,15 @@ extension LegacySide {
         for port in ports.union(proxies.flatMap(\.identity.openPorts)).sorted() {
             survey(port, at: now, into: &effects)
         }
+    }
+
+    /// A listener that sends nothing would otherwise stay unknown until the next transition. The probes wait for proof
+    /// that `node` counts the proxies, because a LISTENREQ from a non-member delays a kernel.
+    mutating func repeatProbes(of node: UInt32, after hello: CmanHello, at now: Instant) {
+        guard prober.silentNodes.contains(node), let authority, proxies[authority].node.sharesView(of: hello) else {
+            return
+        }
+        prober.probeNow(at: now)
     }
 
     mutating func survey(_ port: UInt8, at now: Instant, into effects: inout BridgeEffects) {
