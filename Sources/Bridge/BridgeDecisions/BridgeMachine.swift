@@ -20,7 +20,7 @@ package protocol BridgeStorage {
 /// Besides running `engine`, the caller
 /// - passes each of its notes to `record`;
 /// - calls `review` twice a second;
-/// - with a standby, calls `checkFirewall`, `advancePair` and then `followRole` once per `StandbyMachine.period`, and
+/// - with a standby, calls `checkSending`, `advancePair` and then `followRole` once per `StandbyMachine.period`, and
 ///   only then sends a heartbeat.
 package struct BridgeMachine {
     package struct Rules {
@@ -101,7 +101,9 @@ package struct BridgeMachine {
         let status = engine.status(at: now)
         reviewOwnNode(status, surroundings, at: now, into: &effects)
         engine.setSilentRingNodes(silentRingNodes(status, surroundings, at: now), at: now, into: &effects)
-        let evidence = FencingMachine.Evidence(status, surroundings, helloPeriod: rules.helloPeriod, at: now)
+        var evidence = FencingMachine.Evidence(status, surroundings, helloPeriod: rules.helloPeriod, at: now)
+        // Only the path between a node and this bridge may have failed.
+        evidence.lastHeard.merge(standby?.heardByPeer ?? [:], uniquingKeysWith: max)
         let attempt = fencing.advance(to: now, evidence)
         for side in SideID.allCases { engine.setWitness(fencing.witness(on: side), on: side, at: now, into: &effects) }
         return attempt

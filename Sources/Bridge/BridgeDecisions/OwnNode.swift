@@ -6,10 +6,16 @@ import Sides
 /// What the active bridge does about a fault of its own node (docs/internals/standby-design.md#who-fences). It acts
 /// while the ring is broken, because the votes of its proxies decide which part of the next ring may fence.
 extension BridgeMachine {
-    /// `isRefused` says whether the firewall of this host drops what its corosync sends to the other bridge's node.
-    package mutating func checkFirewall(at now: Instant, isRefused: () -> Bool) {
-        let isMuted = standby?.isRingInDoubt(at: now) == true && isRefused()
+    /// Returns the legacy nodes to whose port of the ring the caller is to send a datagram.
+    /// - Parameters:
+    ///   - echoes: the nodes that have answered such a datagram since the last call.
+    ///   - isRefused: whether the firewall of this host drops what its corosync sends to the other bridge's node.
+    package mutating func checkSending(echoes: Set<UInt32>, at now: Instant, isRefused: () -> Bool) -> Set<UInt32> {
+        for node in echoes { standby?.noteEcho(from: node, at: now) }
+        let targets = standby?.takeEchoTargets(at: now) ?? []
+        let isMuted = standby.map { $0.isRingInDoubt(at: now) && ($0.missesEchoes || isRefused()) } ?? false
         standby?.isMuted = isMuted
+        return targets
     }
 
     mutating func reviewOwnNode(

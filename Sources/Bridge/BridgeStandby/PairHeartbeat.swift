@@ -35,10 +35,12 @@ public struct PairHeartbeat: Codable, Equatable, Sendable {
     var reached: [UInt32]?
     /// Whether the ring of the active bridge is broken, so that both hosts check their firewalls.
     var doubtsRing: Bool?
-    /// Whether the sender's firewall drops what its corosync sends to the receiver's node.
+    /// Whether the sender's firewall or network drops what its corosync sends.
     package var isMuted: Bool?
     /// See `StandbyMachine.needsActiveHost`.
     var needsActiveHost: Bool?
+    /// The nodes that have failed for the active bridge, but that the standby still hears.
+    var survivors: [UInt32]?
 }
 
 /// What the active bridge tells the standby, which has none of its files.

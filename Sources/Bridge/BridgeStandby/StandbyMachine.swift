@@ -44,10 +44,13 @@ public struct StandbyMachine {
     package var doubts = PerSide(both: false)
     /// See `PairHeartbeat.isMuted`.
     package var isMuted = false
+    /// When the standby last reported each of its `PairHeartbeat.survivors`.
+    package private(set) var heardByPeer: [UInt32: Instant] = [:]
 
     private let session: UInt64
     private var overheard = Overheard()
     private var reachTest: ReachTest
+    private var echoTest = EchoTest()
     /// The result of the standby's last test, until this bridge has begun to repeat it.
     private var challenge: [UInt32]?
     /// The latest heartbeat that was no replay.
@@ -135,6 +138,7 @@ public struct StandbyMachine {
 
     public func heartbeat(at now: Instant) -> PairHeartbeat {
         let outgoing = holdsTerm || peer(at: now)?.term == tenure.term ? nil : handedOver(at: now)
+        let survivors = survivors(at: now)
         return PairHeartbeat(
             seat: rules.seat,
             stamp: PairHeartbeat.Stamp(session: session, clock: now.nanoseconds),
@@ -158,12 +162,32 @@ public struct StandbyMachine {
             reached: state == .ready ? reachTest.challenge(at: now) : nil,
             doubtsRing: isActive && doubts.totem ? true : nil,
             isMuted: isMuted ? true : nil,
-            needsActiveHost: !isActive && needsActiveHost(at: now) ? true : nil
+            needsActiveHost: !isActive && needsActiveHost(at: now) ? true : nil,
+            survivors: survivors.isEmpty ? nil : survivors
         )
+    }
+
+    /// A host that hangs still answers pings, so of the upgraded nodes this bridge can vouch only for its own.
+    private func survivors(at now: Instant) -> [UInt32] {
+        guard !isActive else { return [] }
+        var heard = overheard.legacyMembers(records, helloPeriod: rules.helloPeriod, at: now)
+        if let host = rules.hostNode, ring != nil { heard.insert(host) }
+        return heard.filter { records[$0]?.standing == .failed }.sorted()
     }
 
     /// Whether the active bridge, whichever that is, needs to know `isMuted`.
     package func isRingInDoubt(at now: Instant) -> Bool { isActive ? doubts.totem : peer(at: now)?.doubtsRing == true }
+
+    /// Whether the network drops what this host sends to the ring's port.
+    package var missesEchoes: Bool { echoTest.hasFailed }
+
+    /// The legacy members to whose port of the ring this host is to send a datagram now.
+    package mutating func takeEchoTargets(at now: Instant) -> Set<UInt32> {
+        guard rules.hostNode != nil, rules.peerNode != nil else { return [] }
+        let members = Set(records.filter { $0.value == NodeRecord(side: .legacy, standing: .member) }.keys)
+        let isRingInDoubt = isRingInDoubt(at: now)
+        return echoTest.takeTargets(among: members, isRingInDoubt: isRingInDoubt, at: now)
+    }
 
     /// The legacy members that have just answered the standby, and that this bridge should reach too.
     package mutating func takeChallenge() -> [UInt32]? { challenge.take() }
@@ -221,6 +245,9 @@ public struct StandbyMachine {
         overheard.noteMessage(sequence, from: node, at: now)
     }
 
+    /// `node` has answered a datagram that `takeEchoTargets` asked for.
+    package mutating func noteEcho(from node: UInt32, at now: Instant) { echoTest.noteAnswer(from: node, at: now) }
+
     /// Handles a heartbeat that has passed authentication.
     public mutating func receive(_ heartbeat: PairHeartbeat, at now: Instant) {
         guard heartbeat.seat != rules.seat, heartbeat.term < Int64.max else { return }
@@ -240,6 +267,7 @@ public struct StandbyMachine {
         if peer(at: now)?.ring == nil { peerRingSince = now }
         if isActive, peer(at: now)?.reached == nil { challenge = heartbeat.reached ?? challenge }
         contact = (heartbeat, now)
+        for node in heartbeat.survivors ?? [] where rules.votes.configured[node] != nil { heardByPeer[node] = now }
         // The second host may act on the administrator's word once it is paired, so the first must know by then.
         if rules.seat == .first || heartbeat.isPaired { tenure.isPaired = true }
         if heartbeat.term > tenure.term {

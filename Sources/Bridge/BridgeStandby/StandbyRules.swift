@@ -13,7 +13,9 @@ public struct StandbyRules: Sendable {
     var helloPeriod: Interval
     /// Longer than a kernel retransmits, because a bridge without the other's state would carry such a message again.
     package var retransmissions = Interval.seconds(5)
-    /// The node on which the other bridge runs; nil for a separate host.
+    /// The node on which this bridge runs; nil for a separate host.
+    package var hostNode: UInt32?
+    /// The same for the other bridge.
     package var peerNode: UInt32?
     /// The number of methods that cut the power of the other host.
     package var methods = 0

@@ -49,10 +49,31 @@ import Testing
     }
 
     /// Pacemaker fences the node, so the standby needs no method of its own.
-    @Test(arguments: [HostFault.ringPort, .ringPortOut], Seat.allCases)
+    @Test(arguments: [HostFault.ringPort, .ringPortOut, .ringPortAtSwitch], Seat.allCases)
     mutating func thePortOfTheRingCostsOnlyItsNode(fault: HostFault, seat: Seat) {
         scenario.canStandbyFence = false
         run([(fault, seat, 100)]) { #expect($0.violations.isEmpty, $1) }
+    }
+
+    /// The control: to the two bridges alone, the standby's silence looks like the active node's deafness.
+    @Test mutating func withoutEchoesASilentStandbyGetsTheHealthyNodeFenced() {
+        scenario.hasEchoes = false
+        var invariants: Set<String> = []
+        run([(.ringPortAtSwitch, .second, 100)]) { result, _ in invariants.formUnion(result.violations.map(\.invariant))
+        }
+        #expect(invariants.contains("no healthy node is fenced"))
+        run([(.ringPort, .first, 100)]) { #expect($0.violations.isEmpty, $1) }
+    }
+
+    /// The active bridge has lost the legacy nodes, and the standby cannot take over. In the control, the standby reads
+    /// no HELLO.
+    @Test(arguments: [true, false]) mutating func aNodeThatOnlyTheStandbyHearsIsNotFenced(readsHellos: Bool) {
+        scenario.isSound = readsHellos
+        var fences = 0
+        run([(.cmanPortOut, .second, 60), (.cmanPortBoth, .first, 100)]) { result, _ in
+            fences += result.trace.count { $0.contains("machine 0: is fenced") }
+        }
+        #expect((fences == 0) == readsHellos)
     }
 
     @Test func aDeafNodeFencesNoOtherAlthoughTheStandbyIsNotReady() {

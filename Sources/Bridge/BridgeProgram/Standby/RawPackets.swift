@@ -22,20 +22,24 @@ enum RawPackets {
         withSocketAddress(target) { sendto(socket, packet, packet.count, 0, $0, $1) < 0 ? errno : nil }
     }
 
-    static func withSocketAddress<Result>(_ address: IPAddress, _ body: (UnsafePointer<sockaddr>?, socklen_t) -> Result)
-        -> Result
-    {
+    static func withSocketAddress<Result>(
+        _ address: IPAddress,
+        port: UInt16 = 0,
+        _ body: (UnsafePointer<sockaddr>?, socklen_t) -> Result
+    ) -> Result {
         func call(_ bytes: UnsafeRawBufferPointer) -> Result {
             body(bytes.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t(bytes.count))
         }
         if address.family == .ipv6 {
             var target = sockaddr_in6()
             target.sin6_family = sa_family_t(AF_INET6)
+            target.sin6_port = port.bigEndian
             withUnsafeMutableBytes(of: &target.sin6_addr) { $0.copyBytes(from: address.networkBytes) }
             return withUnsafeBytes(of: target, call)
         }
         var target = sockaddr_in()
         target.sin_family = sa_family_t(AF_INET)
+        target.sin_port = port.bigEndian
         withUnsafeMutableBytes(of: &target.sin_addr) { $0.copyBytes(from: address.networkBytes.prefix(4)) }
         return withUnsafeBytes(of: target, call)
     }

@@ -39,7 +39,9 @@ extension BridgeProcess {
         if let succeeded = standby.takeFenceResult() {
             updateStandby { $0.finishFencing(succeeded: succeeded, at: now) }
         }
-        machine.checkFirewall(at: now) { standby.firewall?.isRefused() == true }
+        let echoes = standby.echoProbes?.answers() ?? []
+        let targets = machine.checkSending(echoes: echoes, at: now) { standby.firewall?.isRefused() == true }
+        standby.echoProbes?.ask(targets)
         let orders = machine.advancePair(to: now, holdsAddresses: addresses.isReleasing, on: storage, into: &effects)
         standby.nextDeadline = now + StandbyMachine.period
         switch orders.refusal {

@@ -28,6 +28,8 @@ final class Standby {
     let legacyNodes: [IPAddress: UInt32]
     /// Nil unless both bridges run on nodes.
     let firewall: FirewallProbe?
+    /// The same.
+    let echoProbes: EchoProbes?
     private var methods: [[FencePlan.Call]] = []
     /// The other node's name in Pacemaker, if that is asked to fence it before `methods` are tried.
     private var pacemakerName: String?
@@ -56,8 +58,11 @@ final class Standby {
         if let own = local.node, let other = settings.nodes.first(where: { $0.id == peerNode }) {
             let port = settings.corosyncConf.port
             firewall = FirewallProbe(source: own.totemAddress, target: other.totemAddress, port: port)
+            let hosts = Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, $0.legacyAddress) })
+            echoProbes = EchoProbes(from: own.totemAddress, toPort: port, of: hosts)
         } else {
             firewall = nil
+            echoProbes = nil
         }
         file = try TenureFile(besideState: settings.stateFile, adminSocket: settings.adminSocket)
         // A bridge that has lost the first network can then still hand its proxies over.
@@ -208,6 +213,7 @@ extension StandbyRules {
         )
         delayAfterRing = settings.fencingDelayAfterRing
         retransmissions = max(retransmissions, settings.legacyTimers.acknowledgementTimeout + .seconds(1))
+        hostNode = settings.standby?[seat].node
         peerNode = settings.standby?[seat.other].node
         let nodes = settings.nodes.map {
             "\($0.id) \($0.name) \($0.legacyAddress) \($0.totemAddress) \($0.legacyVotes)"

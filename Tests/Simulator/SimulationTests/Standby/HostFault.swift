@@ -17,6 +17,8 @@ enum HostFault: Sendable {
     case path
     /// Its firewall drops what it sends to the ring's port.
     case ringPortOut
+    /// A switch does, so that the sender gets no error.
+    case ringPortAtSwitch
     /// It receives nothing on cman's port, sends nothing to it, or neither.
     case cmanPort, cmanPortOut, cmanPortBoth
     /// Its packets do not reach the first legacy node.

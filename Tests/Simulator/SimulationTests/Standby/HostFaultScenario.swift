@@ -15,6 +15,7 @@ struct HostFaultScenario: Scenario {
     /// False for udpu.
     var hasKnet = true
     var canStandbyFence = true
+    var hasEchoes = true
     private let faults: ClosedRange<Int>
 
     private static let formation = Interval.seconds(90)
@@ -57,6 +58,7 @@ struct HostFaultScenario: Scenario {
         let cluster = PairedCluster(shape(seed: seed), token: Self.token, seed: seed)
         cluster.isSound = isSound
         cluster.hasKnet = hasKnet
+        cluster.hasEchoes = hasEchoes
         cluster.canStandbyFence = canStandbyFence
         cluster.harm.freezes = freezes
         cluster.fenceLatency = cluster.random.choice([.seconds(1), .seconds(5), .seconds(25)])

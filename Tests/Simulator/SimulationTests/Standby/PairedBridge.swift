@@ -31,6 +31,8 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
     /// The results of fence methods, until the process reads them.
     private var peerFenceResult: Bool?
     private var nodeFenceResult: Bool?
+    /// The legacy nodes whose ICMP errors the process has yet to read.
+    private var echoes: Set<UInt32> = []
 
     private static let reviewPeriod = Interval.milliseconds(500)
 
@@ -65,6 +67,7 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
         let delay = max(hello * 3, (configuration.totem.timers.token + configuration.totem.timers.consensus) * 2)
         var rules = StandbyRules(seat: seat, votes: .init(configured: votes), delay: delay, helloPeriod: hello)
         rules.delayAfterRing = hello * 3
+        rules.hostNode = hostNode
         rules.peerNode = cluster.shape.node(of: seat.other)
         rules.methods = cluster.canStandbyFence ? 1 : 0
         session = cluster.random.next() | 1
@@ -169,7 +172,9 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
             if let result = peerFenceResult.take() {
                 machine.updateStandby(on: self) { $0.finishFencing(succeeded: result, at: now) }
             }
-            machine.checkFirewall(at: now) { cluster.muted.contains(cluster.shape.machine(of: seat)) }
+            let own = cluster.shape.machine(of: seat)
+            let targets = machine.checkSending(echoes: echoes, at: now) { cluster.muted.contains(own) }
+            echoes = targets.filter { cluster.echoes(from: Int($0) - 1, to: own) }
             let orders = machine.advancePair(to: now, holdsAddresses: false, on: self, into: &effects)
             if orders.fenceMethod != nil { silence = machine.standby?.silence(at: now) }
         }

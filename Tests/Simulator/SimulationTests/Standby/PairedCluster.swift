@@ -42,6 +42,8 @@ final class PairedCluster {
     var canStandbyFence = true
     /// The machines whose firewall refuses the ring's packets.
     private(set) var muted: Set<Int> = []
+    /// Whether the legacy nodes answer a datagram for a closed port.
+    var hasEchoes = true
     /// With a fixed latency, a fenced machine stays off.
     var fenceLatency: Interval?
     private lazy var pacemaker = SimulatedPacemaker(in: self)
@@ -329,6 +331,7 @@ final class PairedCluster {
             muted.insert(machine)
             if let time { after(time) { $0.muted.remove(machine) } }
             block(outbound.filter(isOfRing), for: time)
+        case .ringPortAtSwitch: block(outbound.filter(isOfRing), for: time)
         case .cmanPort: block(inbound.filter(isOfCman), for: time)
         case .cmanPortOut: block(outbound.filter(isOfCman), for: time)
         case .cmanPortBoth: block(both.filter(isOfCman), for: time)
@@ -337,6 +340,14 @@ final class PairedCluster {
         case .pairPortOut: block(outbound.filter(isOfPair), for: time)
         case .firstLink: block(both.filter { !$0.allSatisfy(isCorosync) }, for: time)
         }
+    }
+
+    /// Whether what `machine` sends to the ring's port reaches `legacyMachine`, and its ICMP error comes back.
+    func echoes(from legacyMachine: Int, to machine: Int) -> Bool {
+        // The corosync that the legacy node does not run stands for its closed port.
+        let senders = [nodes.count + machine] + responders.filter { $0.machine == machine }.map(\.number)
+        return hasEchoes && poweredOn.contains(legacyMachine)
+            && senders.allSatisfy { brokenLinks[[$0, nodes.count + legacyMachine], default: 0] == 0 }
     }
 
     private func isCorosync(_ host: Int) -> Bool { (nodes.count..<2 * nodes.count).contains(host) }
