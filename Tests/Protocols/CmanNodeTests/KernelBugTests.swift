@@ -43,6 +43,25 @@ import Testing
         #expect(sizes.max() == 2 + 14 * 51)
     }
 
+    /// A kernel reads no HELLO while its NODEDOWN waits behind a message that the dead node does not acknowledge.
+    @Test(arguments: [3, 15]) func manyRetriesAndAShortTimeoutCostAHealthyNode(retries: Int) throws {
+        // The sender must be the first to notice the silence.
+        let survivals = try [0, 1].map { sender in
+            let network = TestNetwork(3, profile: .kernel) { _, configuration in
+                configuration.timers.hello = .seconds(1)
+                configuration.timers.deadNode = .seconds(6)
+                configuration.timers.maxRetries = retries
+            }
+            try #require(network.formCluster())
+            network.run(.seconds(10))
+            network.stop(2)
+            _ = try network.send("for a dead node too", from: sender)
+            network.run(.seconds(120))
+            return network.agree([0, 1])
+        }
+        #expect(survivals.contains(false) == (retries > 3))
+    }
+
     /// When a member dies just after it has voted on a join, the others disagree about the new node
     /// (docs/protocol/cman-membership.md#b6).
     @Test func aKernelThatDiesAtTheEndOfAJoinCostsAnother() throws {

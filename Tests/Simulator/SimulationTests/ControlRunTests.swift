@@ -62,6 +62,14 @@ import VirtualNetworking
         #expect(result.violations.isEmpty && result.kernelLoss == .withoutBridge)
     }
 
+    /// The kernels retransmit for 11 s, and give up on a silent node after 6 s.
+    @Test(.slow) func aLossThatTheTimersCauseIsExcused() throws {
+        let scenario = try #require(BridgedFamilies.all.first { $0.name == "bridge-kernel-timers" })
+        let result = scenario.run(seed: 280_171)
+        #expect(result.violations.isEmpty)
+        #expect(result.kernelLoss == .shortTimeout)
+    }
+
     /// A late copy makes one kernel acknowledge an old message. Its sender then waits for a proxy that is cut off.
     @Test(.slow) func aLossAfterAStaleAcknowledgementIsExcused() throws {
         let scenario = try scenario()

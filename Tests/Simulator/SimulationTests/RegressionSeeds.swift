@@ -22,6 +22,27 @@ import Testing
     @Test("Such a unicast overtook the broadcasts that were held for a listener")
     func unicastBehindHeldMessages() throws { try check("bridge-kernel-kills", [290_046]) }
 
+    @Test("A proxy rejoined while a kernel that had missed its own removal still counted it")
+    func joinsBesideStaleViews() throws { try check("bridge-everything", [290_011, 290_047]) }
+
+    @Test("A kernel's unicast for a proxy that it had dropped was overtaken by its next broadcast, and so was the gap")
+    func unicastsForDroppedProxies() throws { try check("bridge-corosync-1-everything", [290_043]) }
+
+    @Test("A kernel's STARTACK released a copy, although it had only waited for the kernel to give the proxy up")
+    func copiesAfterAStaleStartAck() throws { try check("bridge-kernel-streams", [290_044]) }
+
+    @Test("A PORTCLOSED followed one kernel's regular HELLO, and so met the NODEDOWN that followed another's")
+    func hellosInStep() throws { try check("bridge-kernel-timers", [280_124]) }
+
+    @Test("A node that had moved back during a pause of the bridge was never asked for its listeners")
+    func listenersOfALateMember() throws { try check("bridge-everything", [290_030]) }
+
+    @Test("Members of RHEL 5 went on counting no votes for a proxy whose predecessor had given them up")
+    func votesOfAFormerProxy() throws { try check("bridge-openais-0.80-everything", [290_005]) }
+
+    @Test("Proxies took the fail list in a former proxy's LEAVE for a native's, and made two natives lose each other")
+    func leaveOfAFormerProxy() throws { try check("bridge-kernel-changes", [8_104_123]) }
+
     @Test("Until corosync 1 two rings that remembered a processor that had left ended each other for ever")
     func ringsThatHoldEachOtherForFailed() throws {
         try check("ring-everything-openais-0.80", [1005])

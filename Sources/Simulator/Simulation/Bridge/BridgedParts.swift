@@ -266,6 +266,8 @@ final class TotemPart: EngineEnvironment {
         case .cman(.portOpened(let node, BridgedCluster.port)): cluster.note(.appeared, of: node, by: process)
         case .cman(.portClosed(let node, BridgedCluster.port)), .cman(.memberDown(let node, _)):
             cluster.note(.left, of: node, by: process)
+        // It is no longer in the list of members, and cman tells its programs that the list has changed.
+        case .cman(.disallowed(let node)): cluster.note(.left, of: node, by: process)
         default: break
         }
     }

@@ -83,7 +83,7 @@ public struct BridgedScenario: Scenario {
 
     var nodes: Int { legacy + totem }
 
-    private func timers(seed: UInt64) -> SiteTimers? { drawsTimers ? SiteTimers(seed: seed) : nil }
+    func timers(seed: UInt64) -> SiteTimers? { drawsTimers ? SiteTimers(seed: seed) : nil }
 
     /// The factor by which a seed's timers lengthen every wait for the cluster.
     func timeScale(seed: UInt64) -> Int64 { timers(seed: seed)?.timeScale ?? 1 }

@@ -11,6 +11,8 @@ public enum KernelLoss: String, Sendable, Hashable, CaseIterable {
     case withoutBridge
     /// Kernels lose it too, but only from a state that the bridge had a part in: a join that has begun.
     case interruptedJoin
+    /// Its timers are such that kernels lose it too if the proxies lose power.
+    case shortTimeout
 }
 
 /// The bridge's replacement in a control run.
@@ -64,17 +66,26 @@ extension BridgedScenario {
     /// The kernel's own bug behind `loss`, if there is evidence for one.
     func excuse(for loss: Loss, outages: [Instant], seed: UInt64, script: Script<BridgedCommand>) -> KernelLoss? {
         if loss.hasStaleAcknowledgement { return .staleAcknowledgement }
+
+        /// The first loss of a control run, if it is the same.
+        func repetition(_ control: Control, at time: Instant) -> Loss? {
+            let cluster = play(seed: seed, script: script, tap: nil, control: (control, time))
+            guard control == .restrainedKernels || cluster.wasSettledAtControl else { return nil }
+            cluster.run(atMost: (Self.stability + Self.aftermath * 2) * timeScale(seed: seed)) { !$0.losses.isEmpty }
+            cluster.noteHangingMembers()
+            return cluster.losses.first.flatMap { $0.node == loss.node && $0.manner == loss.manner ? $0 : nil }
+        }
+
+        if loss.manner == .dropped(.dead), timers(seed: seed)?.canStarveHellos == true,
+            outages.contains(where: { $0 < loss.time && repetition(.powerFailure, at: $0) != nil })
+        {
+            return .shortTimeout
+        }
         // Clients that hang without a master have given way to each other, which the bridge has to resolve.
         guard let join = loss.join, loss.manner != .hangs(isMaster: false) else { return nil }
 
         func repeats(_ control: Control, at time: Instant) -> Bool {
-            let cluster = play(seed: seed, script: script, tap: nil, control: (control, time))
-            guard control == .restrainedKernels || cluster.wasSettledAtControl else { return false }
-            cluster.run(atMost: (Self.stability + Self.aftermath * 2) * timeScale(seed: seed)) { !$0.losses.isEmpty }
-            cluster.noteHangingMembers()
-            guard let first = cluster.losses.first, first.node == loss.node, first.manner == loss.manner,
-                let began = first.join?.began
-            else { return false }
+            guard let began = repetition(control, at: time)?.join?.began else { return false }
             return control == .restrainedKernels ? began == join.began : began > time
         }
 

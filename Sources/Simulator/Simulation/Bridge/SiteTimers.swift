@@ -21,6 +21,10 @@ struct SiteTimers {
         if random.chance(0.3) { legacy.maxRetries += random.below(8) }
     }
 
+    /// Whether a kernel can take a healthy node for silent. It reads no HELLO while its NODEDOWN waits behind a message
+    /// that a failed node does not acknowledge.
+    var canStarveHellos: Bool { legacy.acknowledgementTimeout + legacy.hello > legacy.deadNode }
+
     var ring: TotemTimers {
         TotemTimers(token: legacy.deadNode > CmanTimers().deadNode ? legacy.deadNode : .seconds(10))
     }
