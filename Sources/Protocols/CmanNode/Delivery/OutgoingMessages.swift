@@ -50,6 +50,7 @@ struct OutgoingMessage: Sendable {
     var number: UInt64 = 0
 
     var goesToEachMember: Bool { isDirect && target == .everyone }
+    var isPortClosed: Bool { goesToEachMember && needsProof && !isReconfig }
 }
 
 /// The one message in the send window (docs/protocol/cman.md#acknowledgements).
@@ -108,6 +109,8 @@ struct OutgoingQueues: Sendable {
     private var blockable: BoundedQueue<OutgoingMessage>
     /// These go after `always`, which a thread of higher priority sends, and before `blockable`.
     private var ofThread: BoundedQueue<OutgoingMessage>
+    /// Messages of programs that have made way for a transition, oldest first. They go before all others.
+    private(set) var postponed: [OutgoingMessage] = []
     private var nextNumber: UInt64 = 0
     /// Messages of `always` below this number go before all of `blockable`.
     private var urgentBelow: UInt64 = 0
@@ -127,6 +130,17 @@ struct OutgoingQueues: Sendable {
         return message.targetPort > CmanPort.highestProtected ? blockable.append(message) : always.append(message)
     }
 
+    mutating func postpone(_ message: OutgoingMessage, asFirst: Bool) {
+        postponed.insert(message, at: asFirst ? 0 : postponed.endIndex)
+    }
+
+    mutating func takePostponed(isBlocked: Bool) -> OutgoingMessage? {
+        guard let first = postponed.first, !isBlocked || first.targetPort <= CmanPort.highestProtected else {
+            return nil
+        }
+        return postponed.removeFirst()
+    }
+
     /// Gives the messages queued for ports up to 9 priority over all others.
     mutating func prioritiseProtectedPorts() { urgentBelow = nextNumber }
 
@@ -138,7 +152,7 @@ struct OutgoingQueues: Sendable {
         return blockable.removeFirst()
     }
 
-    var count: Int { always.count + blockable.count + ofThread.count }
+    var count: Int { always.count + blockable.count + ofThread.count + postponed.count }
 
     /// Whether a message of the membership thread waits.
     var holdsThread: Bool { !ofThread.isEmpty }

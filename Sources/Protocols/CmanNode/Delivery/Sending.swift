@@ -79,7 +79,7 @@ extension CmanNode {
             {
                 message.flags.insert(.dontWait)
             }
-            launch(message, into: &effects)
+            launchInOrder(message, into: &effects)
             return true
         }
         guard queues.append(message) else {
@@ -96,9 +96,21 @@ extension CmanNode {
 
     /// Sends queued messages while none is outstanding.
     mutating func sendQueued(ofPrograms: Bool = true, into effects: inout CmanEffects) {
-        while outstanding == nil, let message = queues.takeNext(isBlocked: isBlocked || !ofPrograms) {
-            if hasExpired(message) { complete(message, into: &effects) } else { launch(message, into: &effects) }
+        while outstanding == nil, ofPrograms, !role.isInTransition,
+            let message = queues.takePostponed(isBlocked: isBlocked)
+        {
+            launch(message, into: &effects)
         }
+        while outstanding == nil, let message = queues.takeNext(isBlocked: isBlocked || !ofPrograms) {
+            if hasExpired(message) { complete(message, into: &effects) } else { launchInOrder(message, into: &effects) }
+        }
+    }
+
+    private mutating func launchInOrder(_ message: OutgoingMessage, into effects: inout CmanEffects) {
+        guard !queues.postponed.isEmpty, message.tag != nil || message.isPortClosed else {
+            return launch(message, into: &effects)
+        }
+        queues.postpone(message, asFirst: false)
     }
 
     /// A member would discard a message with the number of its last one as a copy, however much later it came
@@ -275,6 +287,12 @@ extension CmanNode {
         current.retries += 1
         let needsProof = current.message.needsProof && needsProofs
         if sharedLink != nil {
+            // Members give no proof during a transition, which in turn waits for the answers behind this message. A
+            // second PORTCLOSED does no harm, but data can take another number only if nobody has got it.
+            if role.isInTransition, current.isWithheld || current.message.isPortClosed {
+                outstanding = nil
+                return queues.postpone(current.message, asFirst: true)
+            }
             guard persists(with: current, into: &effects) else { return }
         } else if needsProof {
             // The members may only have dropped this node, and would obey its NODEDOWN. A dead one misses its HELLOs.
@@ -324,7 +342,9 @@ extension CmanNode {
             outstanding = nil
             fail(current.message, into: &effects)
         }
-        while let message = queues.takeNext(isBlocked: false) { fail(message, into: &effects) }
+        while let message = queues.takePostponed(isBlocked: false) ?? queues.takeNext(isBlocked: false) {
+            fail(message, into: &effects)
+        }
     }
 
     private mutating func fail(_ message: OutgoingMessage, into effects: inout CmanEffects) {
