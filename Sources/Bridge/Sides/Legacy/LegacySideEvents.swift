@@ -19,6 +19,8 @@ extension LegacySide {
                 proxies[index].farewell = (.down, now)
                 return
             }
+            // If it has been withdrawn meanwhile, its LEAVE must not overtake its last acknowledgements.
+            proxies[index].farewell?.notBefore = now + Farewells.settleTime
             // A proxy that resumes has passed no barrier, so its predecessor's last message may still be repeated.
             if pendingMembership == nil { received.forgetRestored() }
             // A kernel that is left alone does not tell its programs that the proxy had gone
