@@ -50,7 +50,8 @@ import Testing
     /// A member of a RHEL 5 ring returns with its old state, and the others disallow healthy members along with it, as
     /// real daemons do (`RecordedCmanTests`). In these seeds they were proxies. The same scripts do it to native
     /// members, with no bridge at all.
-    @Test(.slow, arguments: [19, 64, 73, 79, 136] as [UInt64]) func healthyMembersAreDisallowedWithoutABridge(
+    @Test(.slow, arguments: [19, 64, 73, 79, 136, 290_003, 290_053, 3_100_014] as [UInt64])
+    func healthyMembersAreDisallowedWithoutABridge(
         seed: UInt64
     )
         throws

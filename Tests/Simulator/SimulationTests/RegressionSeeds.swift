@@ -43,6 +43,9 @@ import Testing
     @Test("Proxies took the fail list in a former proxy's LEAVE for a native's, and made two natives lose each other")
     func leaveOfAFormerProxy() throws { try check("bridge-kernel-changes", [8_104_123]) }
 
+    @Test("The check for silent gaps did not see a sender leave that a member of RHEL 5 had disallowed")
+    func disallowedSenders() throws { try check("bridge-openais-0.80-everything", [290_023, 290_043]) }
+
     @Test("Until corosync 1 two rings that remembered a processor that had left ended each other for ever")
     func ringsThatHoldEachOtherForFailed() throws {
         try check("ring-everything-openais-0.80", [1005])

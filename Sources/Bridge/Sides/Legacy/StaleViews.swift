@@ -2,7 +2,7 @@ import CmanNode
 import CmanWire
 import EngineKit
 
-/// Which nodes each kernel may still count (docs/internals/bridge-design.md#what-can-harm-a-kernel).
+/// Which nodes each kernel may still count (docs/internals/bridge-design.md#kernels-with-a-stale-view).
 ///
 /// A kernel that has missed its own removal still follows the master's STARTTRANS, and crashes if that announces the
 /// join of a node that it counts. A real node needs a reboot to come back, but a proxy could be back within seconds.
