@@ -195,6 +195,12 @@ import Testing
     @Test("A PORTCLOSED answered the regular HELLO after which a kernel dropped the silent proxy")
     func aHelloJustBeforeTheDrop() throws { try check("bridge-kernel-changes", [7_231_494]) }
 
+    @Test("A gap left out a port that its sender had opened while the proxies were out of the ring")
+    func aPortThatWasNeverSeen() throws { try check("bridge-kernel-timers", [3_200_114]) }
+
+    @Test("A unicast was taken for lost, although its target had received it before it moved")
+    func aTargetThatHasMoved() throws { try check("bridge-everything", [3_200_107]) }
+
     @Test("The bridge had another version than the kernels after two changes during a cut")
     func versionsInACut() throws { try check("bridge-kernel-changes", [6_600_341, 6_600_906]) }
 

@@ -54,6 +54,7 @@ extension LegacySide {
             run(index, at: now, into: &effects) { $0.answerDeferredQuery(CmanTag(query.tag), at: now, into: &$1) }
         case .hidePorts(let ports, let proxy):
             guard let index = index(of: proxy) else { return }
+            // Even the ports that the node is not known to use: it may have opened one while it was out of reach.
             announceGap(on: ports, index, at: now, into: &effects)
         case .kill(let node, let killer):
             guard let index = proxies.firstIndex(where: { $0.id == killer && $0.isMember }) ?? authority else { return }
@@ -83,7 +84,7 @@ extension LegacySide {
         into effects: inout BridgeEffects
     ) {
         guard proxies[index].isMember else { return }
-        for port in ports.intersection(proxies[index].usedPorts).sorted() {
+        for port in ports.sorted() {
             guard proxies[index].announcedPorts.insert(port).inserted else { continue }
             run(index, at: now, into: &effects) { $0.announceClosed(port, at: now, into: &$1) }
         }

@@ -185,7 +185,7 @@ extension LegacySide {
             if continues { reports.append(.continued(proxies[index].id)) }
             run(index, at: now, into: &effects) { _, _ in }
             let lostPorts = continues ? pending.lostPorts?.ports : nil
-            announceGap(on: lostPorts ?? configuration.ports.ports, index, at: now, into: &effects)
+            announceGap(on: lostPorts?.intersection(usedPorts) ?? usedPorts, index, at: now, into: &effects)
         }
         // Members with the same view have given up no message, so only what the predecessor had accepted can be lost.
         if pending.lostPorts == nil { reports += natives.keys.sorted().map(SideReport.interrupted) }

@@ -92,7 +92,7 @@ extension BridgedCluster {
             for receiver in processes where (sender.host < count) != (receiver.host < count) {
                 guard nodeIDs[sender.host] != nodeIDs[receiver.host] else { continue }
                 let verdict = clientViews.judge(
-                    sendings(of: sender, to: nodeIDs[receiver.host]),
+                    sendings(of: sender, to: nodeIDs[receiver.host], beside: processes),
                     of: nodeIDs[sender.host],
                     at: receiver,
                     isFinal: isWhole && history.ends[receiver] == nil
@@ -110,11 +110,21 @@ extension BridgedCluster {
         return violations
     }
 
-    private func sendings(of sender: ProcessID, to node: UInt32) -> [ClientViews.Sending] {
-        (history.records[sender] ?? []).compactMap { record in
+    private func sendings(of sender: ProcessID, to node: UInt32, beside processes: [ProcessID])
+        -> [ClientViews.Sending]
+    {
+        // A unicast that has reached the node on the sender's own side is not due again after the node has moved.
+        var arrived: Set<MessageLabel> = []
+        for process in processes where nodeIDs[process.host] == node && (process.host < count) == (sender.host < count)
+        {
+            for record in history.records[process] ?? [] {
+                if case .delivered(let label, _, isUnicast: true) = record.fact { arrived.insert(label) }
+            }
+        }
+        return (history.records[sender] ?? []).compactMap { record in
             // A sender can see that a unicast to a non-member has no receiver.
             guard case .sent(let label, _, let target, let members) = record.fact,
-                target == 0 || target == node && members.contains(node)
+                target == 0 || target == node && members.contains(node) && !arrived.contains(label)
             else { return nil }
             return ClientViews.Sending(label: label, time: record.time)
         }
