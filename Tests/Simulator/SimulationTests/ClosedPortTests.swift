@@ -9,8 +9,12 @@ import Testing
     private var scenario = HostFaultScenario(faults: 1...1)
 
     /// Inflicts each fault at its second, or up to one HELLO period later. Odd seeds have traffic.
-    private func run(_ faults: [(HostFault, Seat, second: Int64)], check: (RunResult, Comment) -> Void) {
-        for first in SeedRange.seeds(of: "bridge-closed-port", count: 11) {
+    private func run(
+        _ faults: [(HostFault, Seat, second: Int64)],
+        seeds: [UInt64] = SeedRange.seeds(of: "bridge-closed-port", count: 11),
+        check: (RunResult, Comment) -> Void
+    ) {
+        for first in seeds {
             guard let seed = (first * 100...first * 100 + 99).first(where: scenario.hasStandby) else { continue }
             var random = RandomSource(seed: seed)
             var script = Script<StandbyCommand>()
@@ -70,7 +74,8 @@ import Testing
     @Test(arguments: [true, false]) mutating func aNodeThatOnlyTheStandbyHearsIsNotFenced(readsHellos: Bool) {
         scenario.isSound = readsHellos
         var fences = 0
-        run([(.cmanPortOut, .second, 60), (.cmanPortBoth, .first, 100)]) { result, _ in
+        // The control fences in only a third of the seeds, so they are not sampled.
+        run([(.cmanPortOut, .second, 60), (.cmanPortBoth, .first, 100)], seeds: Array(1...11)) { result, _ in
             fences += result.trace.count { $0.contains("machine 0: is fenced") }
         }
         #expect((fences == 0) == readsHellos)

@@ -27,10 +27,7 @@ extension BridgeProcess {
     private mutating func carryOut(at now: Instant) {
         let hadJournal = resumeRecord.journalFailure == nil
         resumeRecord.store(&machine.engine, before: effects, at: now)
-        if hadJournal, let failure = resumeRecord.journalFailure {
-            logger.warning("\(BridgeLogText.describe(journalFailure: failure))")
-            snapshots.hasChanges = true
-        }
+        if hadJournal != (resumeRecord.journalFailure == nil) { reportJournal() }
         guard !effects.isEmpty else { return }
         for effect in effects.effects {
             switch effect {
@@ -43,6 +40,14 @@ extension BridgeProcess {
         }
         effects.removeAll()
         sockets.flush()
+    }
+
+    private mutating func reportJournal() {
+        snapshots.hasChanges = true
+        guard let failure = resumeRecord.journalFailure else {
+            return logger.notice("the queued messages would survive a crash of the bridge again")
+        }
+        logger.warning("\(BridgeLogText.describe(journalFailure: failure))")
     }
 
     /// Triggers the flight recorder for events that its packets may explain.

@@ -15,6 +15,9 @@ extension BridgeProcess {
                 "did not restart: only root keeps the right to manage addresses; run the bridge as root"
             )
         }
+        guard state.isShared else {
+            return logger.error("did not restart: the next process could not resume; free some space in /dev/shm")
+        }
         machine.planRestart(at: now)
     }
 

@@ -25,7 +25,7 @@ final class StateCopy: Sendable {
     /// The path of the shared memory.
     let name: String
     /// Otherwise the memory is private to the process.
-    let isShared: Bool
+    let isShared = Atomic<Bool>(false)
 
     private let path: String
     private let file: FileDescriptor
@@ -73,7 +73,7 @@ final class StateCopy: Sendable {
         guard fstat(number, &found) == 0 else { throw SystemCallError("examine state file \(path)", code: errno) }
         name = "/dev/shm/ringbridge-\(found.st_ino)-\(String(label, radix: 16))"
         let shared = Self.sharedMemory(named: name)
-        isShared = shared != nil
+        isShared.store(shared != nil, ordering: .relaxed)
         if let shared { memory = Memory(start: shared) } else { memory = Memory(start: try Self.privateMemory()) }
         let magic = memory.start.assumingMemoryBound(to: StateFile.Slot.self)
         if magic.pointee.value != StateFile.magic {
@@ -140,6 +140,25 @@ final class StateCopy: Sendable {
         return start
     }
 
+    /// Moves private memory to /dev/shm, at the same address. Only the thread that writes to it may call this.
+    func share() throws(SystemCallError) {
+        guard !isShared.load(ordering: .relaxed) else { return }
+        let number = try Self.openShared(name).release()
+        defer { close(number) }
+        let size = Self.memorySize
+        let result = posix_fallocate(number, 0, off_t(size))
+        guard result == 0 else { throw SystemCallError("resize \(name)", code: result) }
+        guard pwrite(number, memory.start, size, 0) == size,
+            mmap(memory.start, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, number, 0) != MAP_FAILED
+        else {
+            let error = SystemCallError("write \(name)", code: errno)
+            // The next process must not take it for this one's last state.
+            unlink(name)
+            throw error
+        }
+        isShared.store(true, ordering: .relaxed)
+    }
+
     private static func privateMemory() throws(SystemCallError) -> UnsafeMutableRawPointer {
         guard let start = mmap(nil, memorySize, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0),
             start != MAP_FAILED
@@ -164,7 +183,7 @@ final class StateCopy: Sendable {
             work.wait(atMost: Self.period)
         }
         // The file has the values, so the shared memory is no longer needed.
-        if copied != nil, isShared { unlink(name) }
+        if copied != nil, isShared.load(ordering: .relaxed) { unlink(name) }
         flock(file.number, LOCK_UN)
         done.raise()
     }

@@ -93,9 +93,12 @@ public final class StateFile {
     /// is zero.
     package var annex: UnsafeMutableRawPointer { copy.memory.start + Self.size }
 
+    /// Whether the next process would find `annex`. If /dev/shm was full at the start, `log` tries again.
+    package var isShared: Bool { copy.isShared.load(ordering: .relaxed) }
+
     /// Like `annex`, but of any size.
     package func log() throws(SystemCallError) -> SharedLog {
-        guard copy.isShared else { throw SystemCallError("create \(copy.name) at the start", code: ENOSPC) }
+        try copy.share()
         if let sharedLog { return sharedLog }
         let log = try SharedLog(named: copy.name)
         sharedLog = log
