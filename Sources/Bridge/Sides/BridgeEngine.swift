@@ -323,7 +323,7 @@ public struct BridgeEngine: Sendable {
         )
     }
 
-    /// Makes the journal's next frame. Store it after the state with this `stamp`, and before `effects` are carried out.
+    /// Makes the journal's next frame. Store it after the state with this `stamp`, and before carrying out `effects`.
     package mutating func record(in journal: inout JournalWriter, effects: borrowing BridgeEffects, stamp: UInt64) {
         let isFirst = journal.isNew
         journal.beginFrame(stamp: stamp)

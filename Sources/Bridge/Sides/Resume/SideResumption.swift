@@ -30,7 +30,7 @@ protocol SideResumption: Sendable {
     /// Adds what the side keeps of the messages to `journal`, and tells what it has done with each proxy's.
     func record(in journal: inout JournalWriter, noting custody: (UInt32, Custody) -> Void)
 
-    /// The proxy that resumes has to repeat its predecessor's `message` under this sequence number, and to settle `tag`.
+    /// The proxy that resumes has to repeat its predecessor's `message` under this number, and to settle `tag`.
     mutating func inherit(_ message: SideMessage, tag: SendTag, sequence: UInt16)
 
     /// The ports whose close or gap has not reached all members yet.

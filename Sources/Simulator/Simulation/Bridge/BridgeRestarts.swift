@@ -64,7 +64,7 @@ extension BridgedCluster {
     /// The state of a ring member whose votequorum lacks quorum.
     static let inquorate = "inquorate"
 
-    /// Lets half of the kills come a little earlier, between two datagrams of one step. Before a third of them, the ring
+    /// Lets half of the kills come earlier, between two datagrams of one step. Before a third of them, the ring
     /// loses packets, so that the members lack different ones. The legacy links keep their order, because kernels that
     /// miscount an overtaken acknowledgement lose messages by themselves (docs/protocol/cman-membership.md#b7).
     func prepareKillsUnderLoad(at kills: [Instant], seed: UInt64) {
