@@ -453,7 +453,7 @@ Part.conformance.tests(
 Part.conformance.tests(
     "RequirementChecks",
     [
-        "Captures", "CmanWire", "Dissection", "EngineKit", "Fixtures", "RequirementChecks", "TestSupport",
+        "Captures", "CmanWire", "Dissection", "EngineKit", "Fixtures", "RequirementChecks", "Simulation", "TestSupport",
         "TotemSecurity", "TotemWire", "WireFormat",
     ]
 )

@@ -3,6 +3,7 @@ import EngineKit
 import Fixtures
 import Foundation
 import RequirementChecks
+import Simulation
 import TestSupport
 import Testing
 import TotemSecurity
@@ -48,7 +49,7 @@ import TotemSecurity
         return try JudgedFrames(path: "\(Self.root)/\(name)", keys: keys + [SecurityKey(clusterName: "oacluster")])
     }
 
-    private func culprits(in capture: JudgedFrames) -> [String: Violation] {
+    private func culprits(in capture: JudgedFrames) -> [String: RequirementChecks.Violation] {
         let violations = capture.report().violations.filter { !$0.requirement.description.hasPrefix("CMAN-") }
         return Dictionary(violations.map { ("\($0.requirement) \($0.sender)", $0) }) { first, _ in first }
     }
@@ -82,6 +83,16 @@ import TotemSecurity
             }
         }
         #expect(found.values.sorted() == [])
+    }
+
+    @Test(.slow, arguments: (1...22 as ClosedRange<UInt64>).sampled)
+    func resumedProxiesBreakNoRequirement(seed: UInt64) throws {
+        let folder = try TemporaryFolder()
+        let path = "\(folder.path)/resumes.pcap"
+        let scenario = try #require(BridgedFamilies.all.first { $0.name == "bridge-kernel-resumes" })
+        _ = try scenario.capture(seed: seed, path: path)
+        #expect(culprits(in: try JudgedFrames(path: path)).values.map(\.description).sorted() == [])
+        withExtendedLifetime(folder) {}
     }
 
     @Test(

@@ -46,6 +46,9 @@ package struct VoteQuorumService: Sendable {
     private var lastReport: VoteQuorum?
     /// The quorate ring of this node's previous process, until the next one forms.
     var inheritedQuorum: (members: [UInt32], expectedVotes: UInt32)?
+    /// Whether this synchronisation continues that quorum. The successor has not stored the members' votes, so it would
+    /// otherwise lose quorum at the first record that arrives before it has sent its own.
+    private var continuesQuorum = false
 
     /// When expected votes follow the members down (last_man_standing); nil when they do not.
     package private(set) var nextDeadline: Instant?
@@ -104,7 +107,9 @@ package struct VoteQuorumService: Sendable {
     /// Call it before `initialise`. A member that lacks quorum believes QUORATE, so a successor says it only if the
     /// whole of its predecessor's ring is still together.
     mutating func continueQuorum(among transitional: [UInt32]) {
+        continuesQuorum = false
         guard let quorum = inheritedQuorum.take(), quorum.members.allSatisfy(transitional.contains) else { return }
+        continuesQuorum = true
         us.expectedVotes = quorum.expectedVotes
         us.flags.insert(.quorate)
         setWaitingForAll(false)
@@ -144,6 +149,7 @@ package struct VoteQuorumService: Sendable {
         }
         recalculate(allowDecrease: false, byCurrentNodes: false)
         isSynchronising = false
+        continuesQuorum = false
         report(into: &effects)
     }
 
@@ -330,7 +336,8 @@ package struct VoteQuorumService: Sendable {
     }
 
     private var ownRecord: VoteQuorumNodeInfo {
-        let flags = isObserver ? us.flags.subtracting(.quorate) : us.flags
+        var flags = continuesQuorum ? us.flags.union(.quorate) : us.flags
+        if isObserver { flags.remove(.quorate) }
         return VoteQuorumNodeInfo(nodeid: id, votes: us.votes, expectedVotes: us.expectedVotes, flags: flags)
     }
 
