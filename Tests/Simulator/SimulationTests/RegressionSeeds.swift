@@ -195,6 +195,9 @@ import Testing
     @Test("A PORTCLOSED answered the regular HELLO after which a kernel dropped the silent proxy")
     func aHelloJustBeforeTheDrop() throws { try check("bridge-kernel-changes", [7_231_494]) }
 
+    @Test("A PORTCLOSED answered the retransmission of a HELLO, whose sender had dropped the proxy meanwhile")
+    func aRepeatedHello() throws { try check("bridge-everything", [4_200_018]) }
+
     @Test("A gap left out a port that its sender had opened while the proxies were out of the ring")
     func aPortThatWasNeverSeen() throws { try check("bridge-kernel-timers", [3_200_114]) }
 

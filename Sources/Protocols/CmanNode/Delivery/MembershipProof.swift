@@ -80,6 +80,8 @@ extension CmanNode {
                 (table[index].lastProof, table[index].lastAnswer) = (nil, nil)
                 return
             }
+            // A HELLO that asks for an acknowledgement may have been queued or repeated, and so can have an old view.
+            guard packet.header.flags.contains(.noAck) else { return }
         // Members do not answer `askForHello` during a transition. A join starts from a settled view, which is this
         // node's if the generation is the next one.
         case .startTrans(let start):
