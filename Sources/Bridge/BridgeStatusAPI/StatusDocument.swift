@@ -307,6 +307,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     package var shiftedVotes: ShiftedVotes?
     /// True if the ring's groups have too many members for a restart or a role swap without a gap; otherwise nil.
     package var restartLeavesGap: Bool?
+    /// Why the bridge would refuse `--restart`; nil if it would not.
+    package var restartObstacle: String?
 
     /// A standby has no proxies, so its document says nothing about the nodes and the sides.
     package var isOfStandby: Bool { standby?.role == .standby }
@@ -364,7 +366,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         case totem = "corosync"
         case sockets, clm, recording, problems, nextStep, events, tokenRotation, tokenTimeout, isFinished
         case clusterConf, fencing, services, pacemakerStep, hostNode, standby, configVersion, isDriven, shiftedVotes
-        case restartLeavesGap
+        case restartLeavesGap, restartObstacle
     }
 
     /// The age of this snapshot in seconds. The endpoint's thread keeps answering when the event loop hangs.

@@ -60,6 +60,11 @@ enum BridgeLogText {
         "\(journalFailure), so a crash of the bridge would lose its queued messages: free some space in /dev/shm"
     }
 
+    static let missingJournal = """
+        the previous bridge process left no journal that this one can use: \
+        programs will see a gap on each port that had queued messages
+        """
+
     static let yielding = """
         this host has lost contact with the ring's other members, although the standby's corosync runs: \
         the ring gets no proxies, so that the standby can fence this node; check its firewall and its ring network

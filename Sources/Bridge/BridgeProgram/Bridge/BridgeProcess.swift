@@ -184,6 +184,7 @@ public struct BridgeProcess: LoopParticipant {
         resumeRecord = ResumeRecord(in: state)
         var configuration = settings.engineConfiguration(state: state)
         if pair?.isActive ?? true, let (stored, age) = resumeRecord.read(at: MonotonicClock.now()) {
+            if !stored.hasJournal { logger.warning("\(BridgeLogText.missingJournal)") }
             configuration.resumeMembers(of: stored, age: age)
         }
         members = BridgedView(of: settings.nodes)
@@ -245,7 +246,9 @@ public struct BridgeProcess: LoopParticipant {
                             """
                         )
                     } else if addresses.removeLeftover(address, from: interface) {
-                        logger.warning(
+                        // A predecessor that can be resumed always leaves its addresses.
+                        logger.log(
+                            level: machine.engine.isResuming ? .info : .warning,
                             """
                             removed \(address) of \(node.name) from \(interface.name): \
                             left over from an earlier bridge process

@@ -9,15 +9,16 @@ import Logging
 extension BridgeProcess {
     private static let removedSuffix = " (deleted)"
 
-    mutating func planRestart(at now: Instant) {
+    /// Why the next process could not take over, with the remedy.
+    var restartObstacle: String? {
         guard geteuid() == 0 || !settings.manageAddresses else {
-            return logger.error(
-                "did not restart: only root keeps the right to manage addresses; run the bridge as root"
-            )
+            return "only root keeps the right to manage addresses; run the bridge as root"
         }
-        guard state.isShared else {
-            return logger.error("did not restart: the next process could not resume; free some space in /dev/shm")
-        }
+        return state.isShared ? nil : "the next process could not resume; free some space in /dev/shm"
+    }
+
+    mutating func planRestart(at now: Instant) {
+        if let restartObstacle { return logger.error("did not restart: \(restartObstacle)") }
         machine.planRestart(at: now)
     }
 

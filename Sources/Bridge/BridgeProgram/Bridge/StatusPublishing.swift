@@ -32,6 +32,7 @@ extension BridgeProcess {
             clock: now
         )
         if machine.engine.exceedsCheckpoint { document.restartLeavesGap = true }
+        document.restartObstacle = restartObstacle
         admin.publish(document)
         briefStandby(isHealthy: document.problems.isEmpty)
     }

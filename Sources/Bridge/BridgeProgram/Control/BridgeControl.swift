@@ -58,6 +58,7 @@ package struct BridgeControl {
         guard !old.isOfStandby else {
             throw Failure("this is the standby bridge, which has no proxies: restart it with `systemctl restart`")
         }
+        if let obstacle = old.restartObstacle { throw Failure("did not restart: \(obstacle)") }
         guard allowingGap || old.restartLeavesGap != true else {
             throw Failure(
                 """

@@ -63,6 +63,8 @@ struct Journal: Sendable, Hashable {
 }
 
 extension ResumeState {
+    package var hasJournal: Bool { journal != nil }
+
     /// Ties a journal to the stored bytes of a state and its checkpoint.
     public static func stamp(of bytes: [UInt8], checkpoint: [UInt8]) -> UInt64 { FNV64.of(bytes + checkpoint) }
 
