@@ -74,6 +74,14 @@ package struct BridgeMachine {
         isActive = standby?.isActive ?? true
     }
 
+    /// Starts the engine, unless this bridge is the standby.
+    package mutating func start(at now: Instant, into effects: inout BridgeEffects) {
+        guard isActive else { return }
+        let kernels = fencing.records.filter { $1.side == .legacy && [.member, .failed].contains($1.standing) }
+        engine.presumeStaleViews(of: kernels.keys, at: now)
+        engine.start(at: now, into: &effects)
+    }
+
     /// Whether `stop` was called, and no proxy is left.
     package var hasStopped: Bool { isStopping && (!isActive || engine.isStopped) }
 

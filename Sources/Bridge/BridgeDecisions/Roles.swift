@@ -152,7 +152,7 @@ extension BridgeMachine {
             configuration.resume(from: proxies, age: age)
         }
         engine = BridgeEngine(configuration: configuration, seed: seed)
-        engine.start(at: now, into: &effects)
+        start(at: now, into: &effects)
         if !engine.isResuming {
             // This saves up to one HELLO period without quorum.
             let members = fencing.records.filter { $0.value == NodeRecord(side: .legacy, standing: .member) }

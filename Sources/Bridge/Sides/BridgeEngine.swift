@@ -225,6 +225,13 @@ public struct BridgeEngine: Sendable {
 
     package var legacyTally: LegacyTally { (sides.legacy[0] as? LegacySide)?.tally ?? LegacyTally() }
 
+    /// These kernels may still count the proxies of an earlier process, even if this one never hears them.
+    package mutating func presumeStaleViews(of kernels: some Sequence<UInt32>, at now: Instant) {
+        guard var side = sides.legacy[0] as? LegacySide else { return }
+        for kernel in kernels { side.staleViews.presume(kernel, at: now) }
+        sides.legacy[0] = side
+    }
+
     /// Asks legacy members for a HELLO, from the host's own address. The engine need not have started.
     package func askForHellos(of nodes: [UInt32], into effects: inout BridgeEffects) {
         for node in nodes {

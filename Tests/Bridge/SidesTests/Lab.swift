@@ -210,6 +210,8 @@ final class Lab {
         set { bridgeHost.journal = newValue }
     }
 
+    func loseFencingRecords() { bridgeHost.fencingRecords.removeAll() }
+
     /// The process dies: nothing more is sent.
     func killBridge() { bridgeHost.crash() }
 

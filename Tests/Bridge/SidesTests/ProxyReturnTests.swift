@@ -63,6 +63,33 @@ import Testing
         #expect(lab.run(atMost: .seconds(240)) { $0.legacyMembers(1) == [1, 3, 4] }, "\(lab.description)")
     }
 
+    /// The same with a new process, which never hears kernel 2. Only the path from kernel 1 to it is repaired.
+    private func restartBesideStrayKernel(_ lab: Lab, whileDown: () -> Void) {
+        lab.cutLegacy(true, [2])
+        lab.cutLegacy(true, from: 1, to: 2)
+        lab.cutLegacy(true, from: 2, to: 1)
+        lab.killBridge()
+        lab.sendFromLegacy(1, numbers: 1...1)
+        #expect(lab.run(atMost: .seconds(20)) { $0.legacyMembers(1) == [1] })
+        whileDown()
+        lab.cutLegacy(false, from: 1, to: 2)
+        lab.startBridge(seed: 99)
+        #expect(lab.run(atMost: .seconds(60)) { $0.legacyMembers(1) == [1, 3, 4] }, "\(lab.description)")
+    }
+
+    @Test(.slow, arguments: [false, true], [0, 5, 10] as [Int64])
+    func aNewProcessKnowsOfAStrayKernel(resumes: Bool, downtime: Int64) {
+        let lab = halves()
+        if resumes { lab.keepResumeState() }
+        restartBesideStrayKernel(lab) { lab.run(for: .seconds(downtime)) }
+    }
+
+    @Test(.slow) func withoutItsRecordsItWouldCrashThatKernel() {
+        let lab = halves()
+        withKnownIssue { restartBesideStrayKernel(lab, whileDown: lab.loseFencingRecords) }
+        #expect(lab.harms.contains { $0.kind == .joinOfMember })
+    }
+
     /// A live kernel lost its first 13 answers while it waited for ARP.
     @Test func aJoiningKernelMayMissTheFirstPings() throws {
         let lab = halves()

@@ -229,7 +229,7 @@ public struct BridgeProcess: LoopParticipant {
             totem on \(interfaces.totem.name)
             """
         )
-        if machine.isActive { machine.engine.start(at: now, into: &effects) }
+        machine.start(at: now, into: &effects)
         if machine.engine.isResuming {
             logger.notice("resuming with the members that the previous bridge process knew")
         }

@@ -23,6 +23,11 @@ struct StaleViews: Sendable {
 
     mutating func hear(_ kernel: UInt32, at now: Instant) {
         firstSight = firstSight ?? now
+        presume(kernel, at: now)
+    }
+
+    /// `kernel` may have been a member until now.
+    mutating func presume(_ kernel: UInt32, at now: Instant) {
         lastSeen[kernel] = now
         if kernels[kernel] == nil { kernels[kernel] = Kernel() }
     }
@@ -90,9 +95,11 @@ extension LegacySide {
     }
 
     private func mayBeCounted(_ node: UInt32, at now: Instant) -> Bool {
-        // By then a kernel has dropped a silent node or, if it is cut off itself, all others.
+        // By then a kernel has dropped a silent node or, if it is cut off itself, all others. In a transition it looks
+        // for no silent nodes, and asks for its master instead.
         let timers = configuration.legacy.timers
-        let horizon = now - (timers.deadNode + timers.hello + timers.acknowledgementTimeout)
+        let notice = max(timers.deadNode + timers.hello, timers.transition + timers.acknowledgementTimeout)
+        let horizon = now - (notice + timers.acknowledgementTimeout)
         guard let seen = staleViews.lastSeen[node] ?? staleViews.firstSight, seen > horizon else { return false }
         return staleViews.kernels.contains { id, kernel in
             kernel.members?.contains(node) != false && staleViews.lastSeen[id, default: .zero] > horizon

@@ -47,6 +47,8 @@ package final class BridgeHost: SimulatedHost {
     package var keepsJournal = true
     /// The stored frames of the journal.
     package var journal: [UInt8] = []
+    /// What the next process finds in its fencing file.
+    package var fencingRecords: [UInt32: FencingMachine.Record] = [:]
 
     /// Unowned, because the network owns its hosts.
     private unowned let network: VirtualNetwork
@@ -86,7 +88,11 @@ package final class BridgeHost: SimulatedHost {
 
     /// Starts a process of a bridge that neither fences nor has a standby.
     package func start(seed: UInt64) {
-        let fencing = FencingMachine(.init(votes: .init(configured: [:]), methods: [:], delay: .zero))
+        let votes = Dictionary(uniqueKeysWithValues: configuration.nodes.map { ($0.id, $0.votes) })
+        let fencing = FencingMachine(
+            .init(votes: .init(configured: votes), methods: [:], delay: .zero),
+            records: fencingRecords
+        )
         start(seed: seed, fencing: fencing, standby: nil, hostNode: nil)
     }
 
@@ -109,7 +115,7 @@ package final class BridgeHost: SimulatedHost {
         lastHellos = [:]
         lastHeard = [:]
         network.bringUp(number)
-        command { engine, now, effects in engine.start(at: now, into: &effects) }
+        decide { machine, now, effects in machine.start(at: now, into: &effects) }
     }
 
     /// Stops the bridge, and replaces `proxies` with kernel nodes.
@@ -174,6 +180,7 @@ package final class BridgeHost: SimulatedHost {
         guard var machine = self.machine.take() else { return }
         body(&machine, network.now, &effects)
         for case .event(.note(let note)) in effects.effects { machine.record(note, at: network.now) }
+        fencingRecords = machine.fencing.records
         if keepsResumeState, machine.isActive { storeResumeState(of: &machine.engine) }
         guard carryOut(by: machine.engine) else { return crash() }
         engineDeadline = machine.isActive ? ask(&machine.engine) { $0.nextDeadline } : nil
