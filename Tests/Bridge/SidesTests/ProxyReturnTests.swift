@@ -63,8 +63,9 @@ import Testing
         #expect(lab.run(atMost: .seconds(240)) { $0.legacyMembers(1) == [1, 3, 4] }, "\(lab.description)")
     }
 
-    /// The same with a new process, which never hears kernel 2. Only the path from kernel 1 to it is repaired.
-    private func restartBesideStrayKernel(_ lab: Lab, whileDown: () -> Void) {
+    /// Kernel 2 is cut off as the bridge dies. Returns whether a proxy of the next process joins while it still counts
+    /// that proxy, so that a repair at that moment would crash it.
+    private func joinsBesideStrayKernel(_ lab: Lab, whileDown: () -> Void) -> Bool {
         lab.cutLegacy(true, [2])
         lab.cutLegacy(true, from: 1, to: 2)
         lab.cutLegacy(true, from: 2, to: 1)
@@ -72,22 +73,21 @@ import Testing
         lab.sendFromLegacy(1, numbers: 1...1)
         #expect(lab.run(atMost: .seconds(20)) { $0.legacyMembers(1) == [1] })
         whileDown()
-        lab.cutLegacy(false, from: 1, to: 2)
         lab.startBridge(seed: 99)
-        #expect(lab.run(atMost: .seconds(60)) { $0.legacyMembers(1) == [1, 3, 4] }, "\(lab.description)")
+        #expect(lab.run(atMost: .seconds(60)) { $0.legacyMembers(1).count > 1 }, "\(lab.description)")
+        return lab.legacyMembers(1).dropFirst().contains(where: lab.legacyMembers(2).contains)
     }
 
     @Test(.slow, arguments: [false, true], [0, 5, 10] as [Int64])
     func aNewProcessKnowsOfAStrayKernel(resumes: Bool, downtime: Int64) {
         let lab = halves()
         if resumes { lab.keepResumeState() }
-        restartBesideStrayKernel(lab) { lab.run(for: .seconds(downtime)) }
+        #expect(!joinsBesideStrayKernel(lab) { lab.run(for: .seconds(downtime)) })
     }
 
-    @Test(.slow) func withoutItsRecordsItWouldCrashThatKernel() {
+    @Test(.slow) func withoutItsRecordsItWouldEndangerThatKernel() {
         let lab = halves()
-        withKnownIssue { restartBesideStrayKernel(lab, whileDown: lab.loseFencingRecords) }
-        #expect(lab.harms.contains { $0.kind == .joinOfMember })
+        #expect(joinsBesideStrayKernel(lab, whileDown: lab.loseFencingRecords))
     }
 
     /// A live kernel lost its first 13 answers while it waited for ARP.

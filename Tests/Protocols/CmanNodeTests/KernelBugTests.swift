@@ -110,8 +110,8 @@ import WireFormat
         #expect(network.nodes.prefix(3).count { $0.state == .master } == 1)
     }
 
-    /// Cuts kernel 2 off `delay` after a join has begun, and `wait` later shows it the join of a node that it knew.
-    private func crashesAfterCut(delay: Interval, wait: Interval, timers: CmanTimers) throws -> Bool {
+    /// Cuts kernel 2 off after so many `packets` of a join, and `wait` later shows it the join of a node that it knew.
+    private func crashesAfterCut(packets: Int, wait: Interval, timers: CmanTimers) throws -> Bool {
         let network = TestNetwork(4, profile: .kernel) { _, configuration in configuration.timers = timers }
         for index in 0..<3 {
             network.join(index)
@@ -123,7 +123,8 @@ import WireFormat
         packet.body = .startTrans(start)
         network.join(3)
         try #require(network.run(until: { $0.nodes[2].isInTransition }, atMost: .seconds(30)))
-        network.run(delay)
+        network.log = []
+        try #require(network.run(until: { $0.log.count >= packets }, atMost: .seconds(300)))
         network.isLost = { from, to, _ in from == 2 || to == 2 }
         network.run(wait)
         network.inject(try packet.bytes(), from: network.addresses[0], to: 2)
@@ -133,14 +134,12 @@ import WireFormat
     }
 
     /// The waits are those of docs/internals/bridge-design.md#kernels-with-a-stale-view.
-    @Test(.slow, arguments: [(5, 21, 15, 30), (1, 4, 15, 23), (5, 21, 60, 68)] as [(Int64, Int64, Int64, Int64)])
-    func aKernelThatIsCutOffIsSafeAfterItsTimers(hello: Int64, deadNode: Int64, transition: Int64, wait: Int64) throws {
+    @Test(.slow, arguments: [(5, 21, 15, 38), (1, 4, 15, 38), (5, 100, 15, 109)] as [(Int64, Int64, Int64, Int64)])
+    func aCutKernelIsSafeAfterItsTimers(hello: Int64, deadNode: Int64, transition: Int64, wait: Int64) throws {
         var timers = CmanTimers()
         (timers.hello, timers.deadNode, timers.transition) = (.seconds(hello), .seconds(deadNode), .seconds(transition))
-        // Each step of the transition, and then each phase of the HELLOs.
-        let delays = (0..<40).map { Interval.microseconds(50 * $0) } + (1...10).map { .milliseconds(500 * $0) }
-        let crashes = try [wait / 2, wait].map { wait in
-            try delays.count { try crashesAfterCut(delay: $0, wait: .seconds(wait), timers: timers) }
+        let crashes = try [wait * 3 / 4, wait].map { wait in
+            try (0..<80).count { try crashesAfterCut(packets: $0, wait: .seconds(wait), timers: timers) }
         }
         #expect(crashes[0] > 0)
         #expect(crashes[1] == 0)

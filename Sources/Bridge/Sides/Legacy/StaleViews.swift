@@ -96,9 +96,9 @@ extension LegacySide {
 
     private func mayBeCounted(_ node: UInt32, at now: Instant) -> Bool {
         // By then a kernel has dropped a silent node or, if it is cut off itself, all others. In a transition it looks
-        // for no silent nodes, and asks for its master instead.
+        // for no silent nodes. It waits at the barrier and then for its master, before it probes that.
         let timers = configuration.legacy.timers
-        let notice = max(timers.deadNode + timers.hello, timers.transition + timers.acknowledgementTimeout)
+        let notice = max(timers.deadNode + timers.hello, timers.transition * 2 + timers.acknowledgementTimeout)
         let horizon = now - (notice + timers.acknowledgementTimeout)
         guard let seen = staleViews.lastSeen[node] ?? staleViews.firstSight, seen > horizon else { return false }
         return staleViews.kernels.contains { id, kernel in
