@@ -209,6 +209,8 @@ def _from_source() -> Iterator[Case]:
     clone = 'git clone -q . "$OUTPUT/clone" && cd "$OUTPUT/clone" && git checkout -q "$COMMIT"'
     for name, command in {
         "fuzz": "make fuzz",
+        # CI runs these tests from the full test build.
+        "first-run": f"{clone} && make demo test",
         "consumer": "scripts/test-consumer",
         "sanitize-address": "make build-tests && scripts/sanitize address",
         "sanitize-thread": "make build-tests && scripts/sanitize thread",
