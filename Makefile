@@ -38,7 +38,8 @@ BRIDGES := ^InteropTests\.Bridge
 SAMPLE ?= all
 # Unlike --build-tests, this builds only what the suites import.
 BUILD_SUITES = swift build $(DEBUG) --disable-xctest --product ringbridgePackageTests
-RUN_SUITES := swift test --skip-build --disable-xctest
+# These runs build nothing, so they need not wait for each other.
+RUN_SUITES := swift test --skip-build --ignore-lock --disable-xctest
 # `swift test` succeeds with a filter that matches nothing.
 NEEDS_MATCH := 2>&1 | awk '{ print; fflush() } /Test run with 0 tests/ { none = 1 } \
 	END { if (none) print "no test matches TESTS"; exit none }'

@@ -11,6 +11,7 @@ from lab.release_check.cases import all_cases
 
 TOOLS = {"bridged.judge", "judge", "outages.bulk", "outages.bulk_captures", "release_check", "vectors"}
 """These test nothing of their own: they judge a run again, write data such as the vectors, or are the gate."""
+DIRECTORIES = {path.name.removesuffix("Tests"): path for path in REPOSITORY.glob("Tests/*/*Tests")}
 
 
 def expand(commands):
@@ -31,29 +32,28 @@ def suites_run_by(lines):
     with_slow_tests = set()
     for line in lines:
         if names := re.search(r"RINGBRIDGE_SUITES='(.*?)'", line):
-            built = names[1].split()
+            built = names[1].split() or list(DIRECTORIES)
         elif "swift test" in line:
             pattern = re.search(r"'(\^.*?Tests)\\\.", line)
             chosen = {name for name in built if not pattern or re.fullmatch(pattern[1], f"{name}Tests")}
             run |= chosen
-            with_slow_tests |= chosen if "RINGBRIDGE_SAMPLE=" in line else set()
+            with_slow_tests |= chosen if re.search(r"RINGBRIDGE_SAMPLE=\S", line) else set()
     return run, with_slow_tests
 
 
 class CoverageTests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        steps = re.findall(r"^(?:step|start_idle) (make .*)", (REPOSITORY / ".ci/run").read_text(), re.MULTILINE)
+        steps = re.findall(r"^(?:step|start \w+) (make .*)", (REPOSITORY / ".ci/run").read_text(), re.MULTILINE)
         cls.ci = expand(steps)
 
     def test_ci_runs_every_suite(self):
-        directories = {path.name.removesuffix("Tests"): path for path in REPOSITORY.glob("Tests/*/*Tests")}
         declared = set(re.findall(r'\.tests\(\s*"(\w+)"', (REPOSITORY / "Package.swift").read_text()))
-        self.assertEqual(declared, directories.keys())
+        self.assertEqual(declared, DIRECTORIES.keys())
         marks = re.compile(r"@(Test|Suite)\([^{]*\.slow\b")
         slow = {
             name
-            for name, path in directories.items()
+            for name, path in DIRECTORIES.items()
             if any(marks.search(file.read_text()) for file in path.rglob("*.swift"))
         }
         self.assertIn("UpgradeDriver", slow)
