@@ -38,8 +38,7 @@ BRIDGES := ^InteropTests\.Bridge
 SAMPLE ?= all
 # Unlike --build-tests, this builds only what the suites import.
 BUILD_SUITES = swift build $(DEBUG) --disable-xctest --product ringbridgePackageTests
-# These runs build nothing, so they need not wait for each other.
-RUN_SUITES := swift test --skip-build --ignore-lock --disable-xctest
+RUN_SUITES := swift test --skip-build --disable-xctest
 # `swift test` succeeds with a filter that matches nothing.
 NEEDS_MATCH := 2>&1 | awk '{ print; fflush() } /Test run with 0 tests/ { none = 1 } \
 	END { if (none) print "no test matches TESTS"; exit none }'
@@ -125,10 +124,11 @@ endif
 .PHONY: test-untimed test-timed test-programs test-records
 test-long: test-untimed test-timed
 
-# These have no timer, so they can run however slowly.
+# These have no timer, so they can run however slowly. `swift test` would keep all other tests waiting for its lock.
 test-untimed: CHOSEN = $(filter-out $(TIMED_SUITES) $(call list,$(EXCEPT)),$(or $(call list,$(SUITES)),$(LONG_SUITES)))
 test-untimed: build-tests
-	$(RUN_TESTS) --filter '$(call tests_of,$(CHOSEN))'
+	env RINGBRIDGE_SAMPLE=$(SAMPLE) .build-test/debug/ringbridgePackageTests.xctest --testing-library swift-testing \
+		--filter '$(call tests_of,$(CHOSEN))'
 
 test-timed: test-programs test-records
 

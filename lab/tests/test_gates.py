@@ -21,7 +21,7 @@ def expand(commands):
         if command.startswith("make "):
             dry_run = f"{command} --dry-run DEBUG= RELEASE="
             command = subprocess.check_output(dry_run, shell=True, cwd=REPOSITORY, env={"PATH": os.defpath}, text=True)
-        lines += command.splitlines()
+        lines += command.replace("\\\n", "").splitlines()
     return lines
 
 
@@ -33,7 +33,7 @@ def suites_run_by(lines):
     for line in lines:
         if names := re.search(r"RINGBRIDGE_SUITES='(.*?)'", line):
             built = names[1].split() or list(DIRECTORIES)
-        elif "swift test" in line:
+        elif "swift test" in line or ".xctest" in line:
             pattern = re.search(r"'(\^.*?Tests)\\\.", line)
             chosen = {name for name in built if not pattern or re.fullmatch(pattern[1], f"{name}Tests")}
             run |= chosen
