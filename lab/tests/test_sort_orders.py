@@ -43,6 +43,12 @@ class CatalogTests(WithPython3):
             "lc_collate": ([7, 4], [8, 3]),
             "datcollate": ([8, 4], [18]),
             "indcollation": ([9, 1], [18]),
+            "attcollation": ([9, 1], [18]),
+            "pg_collation": ([9, 1], [18]),
+            "pg_range": ([9, 2], [18]),
+            "attgenerated": ([12], [18]),
+            "collisdeterministic": ([12], [18]),
+            "rngmultitypid": ([14], [18]),
             "collprovider": ([10], [18]),
             "pg_partitioned_table": ([10], [18]),
             "datlocprovider": ([15], [18]),
@@ -52,7 +58,8 @@ class CatalogTests(WithPython3):
             "colllocale": ([17], [18]),
         }
         versions = [[7, 4], [8, 1], [8, 3], [8, 4], [9, 0], [9, 1], [9, 6], [10], [14], [15], [16], [17], [18]]
-        queries = self.evaluate(SCRIPTS / "postgres_indexes.py", f"[index_query(each) for each in {versions}]")
+        expression = f"[object_query(v) + collation_query(v) + part_query(v, []) for v in {versions}]"
+        queries = self.evaluate(SCRIPTS / "postgres_indexes.py", expression)
         for version, query in zip(versions, queries, strict=True):
             expected = {word for word, (first, last) in spans.items() if first <= version <= last}
             self.assertEqual({word for word in spans if word in query}, expected, version)

@@ -19,6 +19,7 @@ private final class SortedDatabase {
     var isSealed = false
     var loopholes: [IndexedDatabase.Loophole] = []
     var version = [15]
+    var unrepairable: [String: [String]]?
     /// Whether a client is a superuser.
     var hasSuperuser = true
     var isAnswering = true
@@ -43,7 +44,8 @@ private final class SortedDatabase {
                 loopholes: loopholes,
                 sessions: sessions,
                 login: login,
-                version: version
+                version: version,
+                unrepairable: unrepairable
             )
         ]
         return report
@@ -176,6 +178,25 @@ private final class SortedDatabase {
         #expect(command.contains("closed_until_reindex") == [.subscription, .workers].contains(loophole))
         #expect(try database.attend(isOnNewSystem: isNew) { try admin.apply() }.outcome == .finished)
         #expect(!database.isCorrupt && !database.isSealed && database.holds == ["close", "rebuild"])
+    }
+
+    @Test func whatNoRebuildRepairsIsRefusedBeforeTheDatabaseIsClosed() throws {
+        var (admin, isNew) = prepared(.patching(replicating: .pgsqlms))
+        database.unrepairable = ["libc:en_US.UTF-8": ["the constraint early of public.orders"]]
+        let refusal = try admin.apply()
+        #expect(refusal.exitStatus == 1, "\(refusal.text)")
+        #expect(refusal.commands == nil)
+        admin.plan.accepted = Waivers(refusal.seen.compactMap(\.waiver))
+        #expect(admin.plan.accepted.all.map(\.text) == ["collation:rows-of-database"])
+        #expect(try database.attend(isOnNewSystem: isNew) { try admin.apply() }.outcome == .finished)
+        #expect(database.holds == ["close", "rebuild"])
+    }
+
+    @Test func whatNoRebuildRepairsNeedsNoWaiverWhileTheOrderStays() throws {
+        let (admin, _) = prepared(.patching(replicating: .pgsqlms))
+        database.unrepairable = ["libc:en_US.UTF-8": ["the constraint early of public.orders"]]
+        database.newOrder = "old"
+        #expect(try admin.complete().outcome == .finished)
     }
 
     @Test func aDatabaseThatTheMonitorCouldNotEnterIsNeverClosed() throws {

@@ -76,6 +76,12 @@ struct CollationChecks {
             let others = reports.filter { !state.report.differences(from: $0.report, in: database).isEmpty }
             let closure = DatabaseClosure(database, of: service)
             let isWaived = others.allSatisfy { evaluation.options.accepted.covers(service.waiver(on: $0.node)) }
+            let changed: [String] = others.flatMap { state.report.differences(from: $0.report, in: database) }
+            if let holder, !isWaived, let harm = closure.unrepairable(under: changed) {
+                let doubt = DriverFinding(.resource, node: holder, "\(harm.summary): \(harm.remedy)").final
+                findings.append(doubt.offering(closure.rowsWaiver, ", and pass"))
+                guard evaluation.options.accepted.covers(closure.rowsWaiver) else { continue }
+            }
             if let holder, !isWaived, let loophole = closure.loophole {
                 let doubt = DriverFinding(.resource, node: holder, "\(loophole.summary): \(loophole.remedy)").final
                 findings.append(doubt.offering(closure.waiver, ", and pass"))

@@ -71,7 +71,7 @@ package struct CollationReport: Codable, Sendable, Equatable {
     package var missingCollations: [String] { orders.filter { $0.value == Self.missing }.keys.sorted() }
 }
 
-/// A database with indexes, or partitions, that depend on a collation.
+/// A database with indexes, or other objects, that depend on a collation.
 package struct IndexedDatabase: Codable, Sendable, Equatable {
     struct Login: Codable, Sendable, Equatable {
         var user: String
@@ -92,6 +92,8 @@ package struct IndexedDatabase: Codable, Sendable, Equatable {
     var sessions: Int
     var login: Login
     var version: [Int]
+    /// By collation, the objects that depend on it and that no rebuild repairs, such as check constraints.
+    var unrepairable: [String: [String]]?
 
     var id: String { "\(login.port)/\(name)" }
     /// Whether any part of a `DatabaseClosure` is in place.

@@ -24,6 +24,21 @@ package struct DatabaseClosure {
     /// The administrator's statement that nothing uses the `loophole`.
     package var waiver: Waiver { Waiver(.collation, of: "superusers-of-\(service.name)") }
 
+    /// The administrator's promise to check the rows of what is `unrepairable`.
+    package var rowsWaiver: Waiver { Waiver(.collation, of: "rows-of-\(service.name)") }
+
+    /// What would stay wrong after a rebuild if the order of `collations` changed, and what to do about that.
+    package func unrepairable(under collations: [String]) -> (summary: String, remedy: String)? {
+        let known: [String: [String]] = database.unrepairable ?? [:]
+        let objects: [String] = Set(collations.flatMap { known[$0] ?? [] }).sorted()
+        guard !objects.isEmpty else { return nil }
+        let summary =
+            "another sort order can invalidate \(Phrase.shortList(objects)) in the database \(database.name) of "
+            + "\(service.name), which REINDEX does not repair"
+        let remedy = "use the collation C there, or remove that until the rebuild, or else check the rows yourself"
+        return (summary, remedy)
+    }
+
     /// Whether even the connection limit could make the agent's monitor fail.
     package var breaksMonitor: Bool { service.monitor?.database == database.name && service.monitor?.user != nil }
 

@@ -104,11 +104,16 @@ struct CollationSurvey {
         let name = service.name
         for database in report.databases {
             let collations = Phrase.list(database.collations)
-            let summary = "the database \(database.name) of \(name) has indexes that depend on \(collations)"
+            let summary = "the database \(database.name) of \(name) has objects that depend on \(collations)"
             findings.append(Finding(.notice, about: Self.subject, summary))
             if changesOrder(report.glibc), database.collations.contains(where: { $0.hasPrefix("libc:") }) {
                 doomed.append("\(database.name) (\(name))")
-                refuseIfLeaky(DatabaseClosure(database, of: service), database.name, of: name)
+                let closure = DatabaseClosure(database, of: service)
+                refuseIfLeaky(closure, database.name, of: name)
+                let changed: [String] = database.collations.filter { $0.hasPrefix("libc:") }
+                if let harm = closure.unrepairable(under: changed) {
+                    refuse(harm.summary, harm.remedy, closure.rowsWaiver, joinedBy: "and")
+                }
             }
         }
         let summary = "a new system gets \(name) only if it sorts text alike, or you have closed those databases. "

@@ -1,4 +1,4 @@
-"""Asks PostgreSQL 7.4 or later which indexes depend on a collation, for `CollationReport`. It changes nothing.
+"""Asks PostgreSQL 7.4 or later which objects depend on a collation, for `CollationReport`. It changes nothing.
 
 `CollationQuery` has the arguments.
 """
@@ -16,18 +16,36 @@ DATABASES = """SELECT 'row', encode(textsend(datname::text), 'hex'), datallowcon
     (SELECT count(*) FROM pg_stat_activity a WHERE a.datid = d.oid AND a.usename IS NOT NULL)
     - (CASE WHEN datname = current_database() THEN 1 ELSE 0 END)
     FROM pg_database d WHERE datallowconn OR NOT datistemplate ORDER BY datname"""
+# Each object is a row with the file of an index or else 0, a name, and an expression as the catalog stores it. A key is
+# written like a node of such an expression: SORTED if its order counts, and MATCHED if only its equality does.
+OBJECT = "SELECT 'row', %s, encode(textsend(%s), 'hex'), %s FROM %s AND n.nspname !~ '^pg_|^information_schema$'"
+KEY = "'{' || CASE WHEN %s THEN 'SORTED' ELSE 'MATCHED' END || ' :type ' || %s::text || ' :inputcollid ' || %s::text"
+RELATION = "JOIN pg_class c ON c.oid = %s JOIN pg_namespace n ON n.oid = c.relnamespace"
+INDEXES = "pg_index i " + RELATION % "i.indexrelid"
+INDEX_KEYS = """ JOIN pg_am m ON m.oid = c.relam JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0
+    JOIN pg_opclass o ON o.oid = i.indclass[a.attnum - 1] WHERE true"""
 # A hash, and an operator class for patterns, compare bytes.
-INDEXES = """SELECT 'row', c.relfilenode, %s FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid
-    JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_am m ON m.oid = c.relam
-    JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 JOIN pg_opclass o ON o.oid = i.indclass[a.attnum - 1] %s
-    AND n.nspname !~ '^pg_' AND m.amname <> 'hash' AND o.opcname !~ 'pattern_ops$'"""
-OWN_COLLATION = "JOIN pg_collation l ON l.oid = i.indcollation[a.attnum - 1] WHERE true"
-# Before 9.1, all text has the database's collation. An array, a domain or a row may contain some.
-ANY_TEXT = """JOIN pg_type t ON t.oid = a.atttypid
-    WHERE (t.typname ~ '^_?(text|varchar|bpchar|citext)$' OR t.typtype IN ('c', 'd'))"""
-# The bounds of partitions are compared like the keys of an index.
-PARTITIONS = """ UNION ALL SELECT 'row', 0, %s FROM pg_partitioned_table p
-    JOIN pg_collation l ON l.oid = ANY (p.partcollation) WHERE p.partstrat = 'r'"""
+IS_SORTED = "m.amname <> 'hash' AND o.opcname !~ 'pattern_ops$'"
+PARTITIONS = "pg_partitioned_table p " + RELATION % "p.partrelid"
+PARTITION_KEYS = """ CROSS JOIN generate_series(0, p.partnatts - 1) k
+    LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = p.partattrs[k] WHERE true"""
+# The type of an expression is not stored, so each type that occurs in it counts.
+PARTITION_TYPES = " || ' ' || CASE WHEN a.attnum IS NULL THEN translate(p.partexprs::text, '{}', '') ELSE '' END"
+TYPE = "JOIN pg_type t ON t.oid = %s JOIN pg_namespace n ON n.oid = t.typnamespace"
+GENERATED = " JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = d.adnum WHERE a.attgenerated <> ''"
+FUNCTIONS = """SELECT 'row', '%s', x.oid, CASE WHEN l.lanname = 'internal' OR p.oid < 16384 THEN 'builtin'
+    ELSE l.lanname::text END, CASE WHEN l.lanname IN ('internal', 'c') THEN p.prosrc ELSE '' END
+    FROM %s x JOIN pg_proc p ON p.oid = x.%s JOIN pg_language l ON l.oid = p.prolang WHERE x.oid IN (%s)"""
+# The collations that the body of any function names.
+NAMED = """SELECT 'row', l.oid FROM pg_collation l, pg_proc p
+    WHERE p.oid >= 16384 AND p.prosrc ~* 'collate' AND strpos(lower(p.prosrc), lower(l.collname::text)) > 0
+    UNION SELECT 'row', refobjid FROM pg_depend
+    WHERE classid = 'pg_proc'::regclass AND refclassid = 'pg_collation'::regclass"""
+DEFAULT = "100"
+# By their names in C, the functions that order text, and those that order values which may contain some.
+ORDERS_TEXT = re.compile(r"(bt)?(text|bpchar|name)_?(lt|le|gt|ge|cmp|larger|smaller|text_?cmp|name_?cmp)(text|name)?$")
+ORDERS_PARTS = re.compile(r"(bt)?(array|record|jsonb)_?(lt|le|gt|ge|cmp|larger|smaller|sort.*)$|.*range|width_bucket_a")
+ORDERING_NODES = ["SORTED", "MINMAXEXPR", "MINMAX", "ROWCOMPAREEXPR", "ROWCOMPARE"]
 # `DatabaseClosure` sets the seal, and `IndexedDatabase.Loophole` has the other words.
 THIS_DATABASE = "(SELECT oid FROM pg_database WHERE datname = current_database())"
 CLOSURE = """SELECT 'row', CASE WHEN setdatabase <> 0 AND setrole = 0
@@ -60,11 +78,132 @@ def collation_columns(version):
     return ", ".join(["CASE WHEN l.oid = 100 THEN %s ELSE %s::text END" % (default[i], own[i]) for i in (0, 1)])
 
 
-def index_query(version):
+def object_query(version):
     # type: (list[int]) -> str
-    columns = collation_columns(version)
-    query = INDEXES % (columns, version < [9, 1] and ANY_TEXT or OWN_COLLATION)
-    return query + (version >= [10] and PARTITIONS % columns or "")
+    """Whatever stores the result of a comparison, or relies on one."""
+    table, type_name = "n.nspname::text || '.' || c.relname::text", "n.nspname::text || '.' || t.typname::text"
+    constraint = "'the constraint ' || k.conname::text || ' of ' || "
+    key = KEY % (IS_SORTED, "a.atttypid", version >= [9, 1] and "i.indcollation[a.attnum - 1]" or "0")
+    expressions = "coalesce(i.indexprs::text, '') || coalesce(i.indpred::text, '')"
+    indexes = [(key, INDEXES + INDEX_KEYS), (expressions, INDEXES + " WHERE %s <> ''" % expressions)]
+    owners = [(constraint + table, RELATION % "k.conrelid"), (constraint + type_name, TYPE % "k.contypid")]
+    others = [(name, "k.conbin::text", "pg_constraint k %s WHERE k.contype = 'c'" % owner) for name, owner in owners]
+    if version >= [9, 2]:
+        key = KEY % ("true", "r.rngsubtype", "r.rngcollation")
+        others.append(("'the range type ' || " + type_name, key, "pg_range r %s WHERE true" % (TYPE % "r.rngtypid")))
+    if version >= [10]:
+        name = "'the partitions of ' || " + table
+        key = KEY % ("p.partstrat = 'r'", "coalesce(a.atttypid, 0)", "p.partcollation[k]")
+        others.append((name, key + PARTITION_TYPES, PARTITIONS + PARTITION_KEYS))
+        others.append((name, "p.partexprs::text", PARTITIONS + " WHERE p.partexprs IS NOT NULL"))
+    if version >= [12]:
+        name = "'the column ' || a.attname::text || ' of ' || " + table
+        others.append((name, "d.adbin::text", "pg_attrdef d " + RELATION % "d.adrelid" + GENERATED))
+    parts = [OBJECT % ("c.relfilenode", "''::text", tree, source) for tree, source in indexes]
+    return " UNION ".join(parts + [OBJECT % ("0::oid", name, tree, source) for name, tree, source in others])
+
+
+def collation_query(version):
+    # type: (list[int]) -> str
+    """Each collation's number, whether equality under it is that of bytes, its provider and its locale."""
+    if version < [9, 1]:
+        return "SELECT 'row', %s, true, %s" % (DEFAULT, collation_columns(version))
+    is_exact = version >= [12] and "l.collisdeterministic" or "true"
+    return "SELECT 'row', l.oid, %s, %s FROM pg_collation l" % (is_exact, collation_columns(version))
+
+
+def part_query(version, types):
+    # type: (list[int], list[str]) -> str
+    """For each of `types`, the types that it consists of, and the collations under which it compares them itself."""
+    # Before 9.1, all text has the database's collation. The strings in jsonb always have it.
+    fixed = version < [9, 1] and "^(text|varchar|bpchar|citext)$" or "^jsonb$"
+    own = version < [9, 1] and "0::oid" or "a.attcollation"
+    parts = [
+        "t.typelem, 0::oid FROM pg_type t WHERE true",
+        "t.typbasetype, 0::oid FROM pg_type t WHERE true",
+        "0::oid, %s::oid FROM pg_type t WHERE t.typname ~ '%s'" % (DEFAULT, fixed),
+        "a.atttypid, %s FROM pg_type t, pg_attribute a WHERE a.attrelid = t.typrelid AND a.attnum > 0" % own
+        + " AND NOT a.attisdropped",
+    ]
+    if version >= [9, 2]:
+        ranges = version >= [14] and "r.rngtypid, r.rngmultitypid" or "r.rngtypid"
+        parts.append("r.rngsubtype, r.rngcollation FROM pg_type t, pg_range r WHERE t.oid IN (%s)" % ranges)
+    return " UNION ".join(["SELECT 'row', t.oid, %s AND t.oid IN (%s)" % (part, oids(types)) for part in parts])
+
+
+def oids(numbers):
+    # type: (list[str]) -> str
+    return ",".join(["'%s'" % number for number in ordered(numbers + ["0"])])
+
+
+def fields(name, tree):
+    # type: (str, str) -> list[str]
+    """The numbers in those fields of an expression whose names match `name`."""
+    return " ".join(re.findall(r":(?:%s) (?:\(o )?(\d[\d ]*)" % name, tree)).split()
+
+
+def types_in(tree):
+    # type: (str) -> list[str]
+    return fields(r"\w*type|\w*typeid|typeId", tree)
+
+
+class Catalog:
+    """What one database says about the functions, types and collations in the expressions `trees`."""
+
+    def __init__(self, server, database, trees):
+        # type: (Server, str, list[str]) -> None
+        self.version = server.version
+        rows = server.select(database, collation_query(self.version))
+        self.inexact = [row[0] for row in rows if row[1] != "t"]
+        rows = [row for row in rows if row[2] in PROVIDERS and row[2:] not in (["c", "C"], ["c", "POSIX"])]
+        self.locales = dict([(row[0], "%s:%s" % (PROVIDERS[row[2]], row[3])) for row in rows])
+        whole = " ".join(trees)
+        operators = FUNCTIONS % ("opno", "pg_operator", "oprcode", oids(fields("opno", whole)))
+        functions = FUNCTIONS % ("funcid", "pg_proc", "oid", oids(fields("funcid", whole)))
+        rows = fields("opno|funcid", whole) and server.select(database, operators + " UNION ALL " + functions) or []
+        self.functions = dict([((row[0], row[1]), (row[2], row[3])) for row in rows])
+        self.named = []  # type: list[str]
+        if self.version >= [9, 1] and [row for row in rows if row[2] not in ("builtin", "c")]:
+            self.named = [row[0] for row in server.select(database, NAMED)]
+        self.parts = {"0": []}  # type: dict[str, list[list[str]]]
+        types = ordered(types_in(whole))
+        while types:
+            self.parts.update(dict([(each, []) for each in types]))
+            rows = server.select(database, part_query(self.version, types))
+            for row in rows:
+                self.parts[row[0]].append(row[1:])
+            types = ordered([row[1] for row in rows if row[1] not in self.parts])
+
+    def within(self, types):
+        # type: (list[str]) -> list[str]
+        """The collations that those types apply to their parts, which no expression shows."""
+        found = []
+        for each in ordered(types):
+            for part, collation in self.parts[each]:
+                found += [collation] + self.within([part])
+        return found
+
+    def collations(self, tree):
+        # type: (str) -> list[str]
+        """Those whose order can change the value of an expression. Equality and patterns do not depend on it."""
+        found = []
+        for kind, node in re.findall(r"\{ ?(\w+)([^{}]*)", tree):
+            given = fields("inputcollids?", node)
+            found += [each for each in given if each in self.inexact]
+            calls = [(field, number) for field in ("opno", "funcid") for number in fields(field, node)]
+            language, symbol = ([self.functions[call] for call in calls] + [("builtin", "")])[0]
+            if language not in ("builtin", "c"):
+                # Its body may compare anything.
+                found += [DEFAULT] + self.named + fields(r"\w*collid", tree) + self.within(types_in(tree))
+            elif kind in ORDERING_NODES or ORDERS_PARTS.match(symbol):
+                found += given + self.within(types_in(tree))
+                if symbol.find("record") >= 0:
+                    found += fields(r"\w*collid", tree)
+            elif ORDERS_TEXT.match(symbol):
+                found += given or [DEFAULT]
+            elif language == "c" and not re.search("_(eq|ne)$", symbol):
+                found += given + (self.version < [9, 1] and self.within(types_in(tree)) or [])
+        return ordered([self.locales[each] for each in found if each in self.locales])
 
 
 class Server:
@@ -125,9 +264,24 @@ class Server:
             loopholes.append("workers")
         return {"isSealed": "seal" in rows, "loopholes": loopholes}
 
+    def dependents(self, database):
+        # type: (str) -> list[tuple[int, str, str]]
+        """For each object and collation that it depends on: the file of an index, or else a name, and the collation."""
+        rows = [(row[0], row[1], "|".join(row[2:])) for row in self.select(database, object_query(self.version))]
+        trees = ordered([row[2] for row in rows])
+        if not trees:
+            return []
+        catalog = Catalog(self, database, trees)
+        collations = dict([(tree, catalog.collations(tree)) for tree in trees])
+        return [
+            (int(file), decode(binascii.unhexlify(digits)), collation)
+            for file, digits, tree in rows
+            for collation in collations[tree]
+        ]
+
     def databases(self):
         # type: () -> list[dict[str, object]]
-        """Those with an index that depends on a collation."""
+        """Those with an object that depends on a collation."""
         rows = self.select("template1", DATABASES % (self.version < [8, 1] and "-1" or "datconnlimit"))
         if not rows:
             raise OSError("%s lists no database" % self.psql)
@@ -136,12 +290,16 @@ class Server:
             name = decode(binascii.unhexlify(digits))
             if is_open != "t":
                 raise OSError("the database %s allows no connections" % name)
-            indexes = self.select(name, index_query(self.version))
-            indexes = [row for row in indexes if row[1] in PROVIDERS and row[1:] not in (["c", "C"], ["c", "POSIX"])]
-            if indexes:
+            objects = self.dependents(name)
+            if objects:
                 entry = {"name": name, "limit": int(limit), "sessions": int(sessions)}  # type: dict[str, object]
-                entry["files"] = [int(file) for file in ordered([row[0] for row in indexes]) if file != "0"]
-                entry["collations"] = ordered(["%s:%s" % (PROVIDERS[row[1]], row[2]) for row in indexes])
+                entry["files"] = [int(file) for file in ordered([str(row[0]) for row in objects if row[0]])]
+                entry["collations"] = ordered([row[2] for row in objects])
+                others = [row for row in objects if row[1]]
+                if others:
+                    keys = ordered([row[2] for row in others])
+                    names = [(key, ordered([row[1] for row in others if row[2] == key])) for key in keys]
+                    entry["unrepairable"] = dict(names)
                 entry["login"] = {"user": self.owner.pw_name, "psql": self.psql, "host": self.host, "port": self.port}
                 entry["version"] = self.version
                 entry.update(self.closure(name))
