@@ -31,6 +31,7 @@ REQUEST = ("name=service:till", f"tree={DATA}", f"tree={PROGRAM}", f"tree={QUEUE
 NAMES = ("a", "b", "c d", "%20", "e\n", "-é", os.fsdecode(b"\xff"), "\\101", "log", "redo.log", "1.pid", "a.sock")
 ACTIONS = ("write", "write", "write", "patch", "mode", "owner", "acl", "acl", "remove", "directory", "link", "rename")
 MIB = 1 << 20
+MAY_BIND = bytes.fromhex("0100000200040000000000000000000000000000")
 
 
 class Refusal(Exception):
@@ -88,9 +89,20 @@ class Node:
             found[str(path.relative_to(self.root))] = (status.st_mode, status.st_uid, acls, modified, content)
         return found
 
+    def twins(self) -> list[list[str]]:
+        """The names of each file that has several."""
+        names: dict[int, list[str]] = {}
+        for path in sorted(self.state()):
+            names.setdefault((self.root / path).lstat().st_ino, []).append(f"/{path}")
+        return [paths for paths in names.values() if len(paths) > 1]
+
     def kept(self) -> set[bytes]:
         files = self.root.glob("**/*cluster-preparation/replaced/**/*")
         return {path.read_bytes() for path in files if path.is_file() and not path.is_symlink()}
+
+
+def attributes(path: Path) -> dict[str, bytes]:
+    return {name: os.getxattr(path, name) for name in os.listxattr(path) if name != "security.selinux"}
 
 
 def carry(giver: Node, receiver: Node, *options: str) -> list[str]:
@@ -178,6 +190,72 @@ class LocalFileTests(WithPython3):
             carry(giver, receiver, "last=yes")
             self.assertEqual(receiver.state(), giver.state())
 
+    def test_extended_attributes_arrive_and_go_again(self) -> None:
+        paths = [f"{PROGRAM}/db.conf", *(f"{DATA}/{name}" for name in NAMES)]
+        old, new = self.pair(dict.fromkeys(paths, "1"))
+        values = {"user.a b=é": bytes(range(256)), "user.empty": b"", "trusted.till": b"1", "security.NTACL": b"2"}
+        for path, (name, value) in itertools.product([DATA, *paths], values.items()):
+            os.setxattr(old.path(path), name, value)
+        old.put(paths[1], "changed")
+        os.setxattr(old.path(LEDGER), "security.ima", b"\x01" + bytes(20))
+        carry(old, new)
+        carry(old, new, "last=yes")
+        for path in [DATA, *paths]:
+            self.assertEqual(attributes(new.path(path)), values, path)
+        self.assertEqual(attributes(new.path(LEDGER)), {})
+        os.removexattr(new.path(paths[2]), "user.empty")
+        os.setxattr(new.path(paths[3]), "trusted.till", b"other")
+        old.run("do=unpack", "last=yes", data=new.run("do=pack", "last=yes"))
+        for path in paths:
+            self.assertEqual(attributes(old.path(path)), attributes(new.path(path)), path)
+
+    def test_without_ctypes_attributes_need_the_package_attr(self) -> None:
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        path, scratch = directory / "a b\\101", str(directory / "scratch")
+        path.touch()
+        reading = f"read_attributes([{str(path)!r}, {scratch + '-gone'!r}], {scratch!r}, True)"
+        lacking = f"CALLS = None; os.environ['PATH'] = {str(directory)!r}; message = ''"
+        lacking += f"\ntry: {reading}\nexcept ValueError: message = str(sys.exc_info()[1])"
+        self.assertIn("install the package attr", self.evaluate(SCRIPTS / "file_acls.py", "message", lacking))
+        if not shutil.which("getfattr"):
+            self.skipTest("the package attr is not installed")
+        values = {"user.a b=\\101": "00ff0a", "user.empty": "", "trusted.till": "31"}
+        os.setxattr(path, "user.former", b"1")
+        changes = {**values, "user.former": None, "user.absent": None}
+        writing = f"CALLS = None; write_attributes({str(path)!r}, {changes!r}, {scratch!r})"
+        self.assertEqual(self.evaluate(SCRIPTS / "file_acls.py", reading, writing), {str(path): values})
+        self.assertEqual({name: value.hex() for name, value in attributes(path).items()}, values)
+
+    def test_a_capability_is_refused_until_the_receiver_has_it(self) -> None:
+        program = f"{PROGRAM}/server"
+        old, new = self.pair({program: "#!/bin/sh\n"})
+        os.setxattr(old.path(program), "security.capability", MAY_BIND)
+        with self.assertRaisesRegex(Refusal, f"{program} has capabilities.*setcap"):
+            carry(old, new)
+        os.setxattr(new.path(program), "security.capability", MAY_BIND)
+        os.setxattr(old.path(program), "user.a", b"1")
+        carry(old, new, "last=yes")
+        self.assertEqual(attributes(new.path(program)), {"security.capability": MAY_BIND, "user.a": b"1"})
+
+    def test_hard_links_are_joined_and_parted_as_on_the_giver(self) -> None:
+        a, b, c, setting, alias = f"{DATA}/a", f"{DATA}/b b", f"{QUEUE}/c", f"{PROGRAM}/a.conf", f"{PROGRAM}/b.conf"
+        old, new = self.pair({a: "1", b: "1", setting: "2", alias: "2"})
+        for path, target in ((b, a), (c, a), (alias, setting)):
+            old.path(path).unlink(missing_ok=True)
+            os.link(old.path(target), old.path(path))
+        os.link(old.path(LEDGER), old.path("/var/backup"))
+        carry(old, new)
+        carry(old, new, "last=yes")
+        self.assertEqual(new.twins(), [[setting, alias], [a, b, c]])
+        new.put(a, "changed")
+        carry(new, old, "last=yes")
+        self.assertEqual((old.twins(), old.state()), (new.twins(), new.state()))
+        new.path(a).unlink()
+        new.put(a, "changed")
+        new.path(a).chmod(0o600)
+        old.run("do=unpack", "last=yes", data=new.run("do=pack", "last=yes"))
+        self.assertEqual((old.twins(), old.state()), ([[setting, alias], [b, c]], new.state()))
+
     def test_a_record_brings_what_its_node_would_have(self) -> None:
         for seed in range(3):
             with self.subTest(seed=seed):
@@ -190,6 +268,7 @@ class LocalFileTests(WithPython3):
                 before = new.state()
                 new.run("do=restore", "last=yes", "tree=/var/lib/elsewhere", data=old.record())
                 self.assertEqual(new.state(), old.state())
+                self.assertEqual(new.twins(), old.twins())
                 self.assertEqual(new.path("/var/lib/elsewhere/file").read_text(), "3")
                 contents = [{entry[-1] for entry in state.values()} for state in (before, new.state())]
                 self.assertLessEqual(contents[0] - contents[1], new.kept())

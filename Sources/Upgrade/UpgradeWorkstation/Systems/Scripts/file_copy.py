@@ -35,10 +35,11 @@ NAME_LIMIT = 1000
 
 
 def status_of(entry):
-    # type: (Entry) -> tuple[int, str, str, int, str]
+    # type: (Entry) -> tuple[int, str, str, int, str, str, str]
     """No file arrives with root's privileges, so those bits do not count."""
     ignored = entry.kind in REGULAR and stat.S_ISUID | stat.S_ISGID or 0
-    return (entry.mode & ~ignored, entry.user, entry.group, entry.modified, entry.acl)
+    mode = entry.mode & ~ignored
+    return (mode, entry.user, entry.group, entry.modified, entry.acl, entry.attributes, entry.first_name)
 
 
 class Dispatch:
@@ -67,7 +68,8 @@ class Dispatch:
             is_same = entry.has_content_of(self.theirs(path))
             # A file that the service has open gets its draft now, even if it changes only later.
             is_awaited = not self.is_last and path in rules.written
-            if is_same and status_of(entry) == status_of(self.theirs(path)) and not is_awaited:
+            is_alike = status_of(entry) == status_of(self.theirs(path)) and not entry.adds_to(self.theirs(path))
+            if is_same and is_alike and not is_awaited:
                 continue
             if entry.kind in REGULAR and not (self.is_last and is_same):
                 self.send_file(entry)

@@ -7,9 +7,11 @@ import pwd
 import re
 import shutil
 import stat
+import sys
 import time
 
-from file_acls import require_accounts, require_setfacl, write_acls
+import file_acls
+from file_acls import CAPABILITY, changed_attributes, read_attributes, write_attributes
 from file_index import BLOCK, DIGEST_LENGTH, SERVING, checksum, entries_in, flush, make_private, next_entry, open_file
 from file_rules import ABSENT, DIRECTORY, LINK, MOUNT, REGULAR, Entry, is_below
 from node_text import decode, encode, ordered, read
@@ -52,6 +54,7 @@ class Delivery:
         self.run = "%s-%d" % (time.strftime("%Y%m%d-%H%M%S"), os.getpid())
         points = [line.split()[1] for line in read("/proc/mounts").splitlines()]
         self.points = dict.fromkeys([point.replace("\\040", " ") for point in points if point != "/"])
+        self.scratch = index.path + ".acl"
         self.holdings = {}  # type: dict[str, str]
         self.written = []  # type: list[str]
         self.left = []  # type: list[str]
@@ -127,6 +130,8 @@ class Delivery:
             entry = next_entry(source)
         entries = self.without_busy(entries)
         self.check_acls(entries)
+        self.check_attributes(entries)
+        self.check_hard_links(entries)
         if index.is_last:
             self.commit(entries)
             self.discard_drafts()
@@ -162,16 +167,54 @@ class Delivery:
         # type: (list[Entry]) -> None
         """Each file whose content differs has its draft."""
         self.check_acls(entries)
-        self.commit(self.without_busy(entries))
+        entries = self.without_busy(entries)
+        self.check_attributes(entries)
+        self.check_hard_links(entries)
+        self.commit(entries)
         self.discard_drafts()
 
     def check_acls(self, entries):
         # type: (list[Entry]) -> None
         guarded = [entry for entry in entries if entry.acl]
         if guarded:
-            require_setfacl()
+            file_acls.require_setfacl()
         for entry in guarded:
-            require_accounts(entry)
+            file_acls.require_accounts(entry)
+
+    def check_attributes(self, entries):
+        # type: (list[Entry]) -> None
+        """So that a copy fails while its service still runs."""
+        tried = {}  # type: dict[tuple[str, str], None]
+        for entry in entries:
+            present = self.index[entry.path]
+            # The giver is not trusted with privileges. An old system has run its own program without them.
+            is_granted = entry.has_content_of(present) and (present.has_capabilities or not self.index.is_new)
+            if entry.has_capabilities and not is_granted:
+                remedy = "put the same file here and grant them with setcap, or remove them on the other node"
+                raise ValueError("%s has capabilities, which are not copied: %s" % (entry.path, remedy))
+            if not entry.attributes or (self.holding(entry.path), entry.attributes) in tried:
+                continue
+            tried[self.holding(entry.path), entry.attributes] = None
+            trial = self.draft(entry.path) + ".trial"
+            open(trial, "wb").close()
+            try:
+                write_attributes(trial, changed_attributes("", entry.attributes), self.scratch)
+            except EnvironmentError:
+                cause = "%s has extended attributes that cannot be set here (%s)" % (entry.path, sys.exc_info()[1])
+                remedy = "install the package attr and mount with user_xattr, or remove them on the other node"
+                raise ValueError("%s: %s" % (cause, remedy))  # noqa: B904
+            os.remove(trial)
+
+    def check_hard_links(self, entries):
+        # type: (list[Entry]) -> None
+        for entry in entries:
+            if entry.first_name != self.index[entry.path].first_name and entry.path in self.index.busy:
+                raise ValueError("a process has %s open for writing: stop it" % entry.path)
+            if entry.first_name:
+                self.check(entry.first_name)
+                if self.holding(entry.first_name) != self.holding(entry.path):
+                    cause = "%s is a hard link to %s" % (entry.path, entry.first_name)
+                    raise ValueError("%s, which is on another file system here: put both on one" % cause)
 
     def may_be_of_package(self, path):
         # type: (str) -> bool
@@ -244,6 +287,10 @@ class Delivery:
             if entry.kind in REGULAR + (DIRECTORY,)
             and (entry.acl or [above for above in ancestors(entry.path) if index[above].acl])
         ]
+        # A change of the owner clears these, although the file stays.
+        staying = [entry.path for entry in entries if entry.has_content_of(index[entry.path])]
+        privileged = [path for path in staying if index[path].has_capabilities]
+        granted = privileged and read_attributes(privileged, self.scratch) or {}
         for entry in entries[::-1]:
             if not entry.has_content_of(index[entry.path]):
                 self.set_aside(entry.path, entry.kind != ABSENT)
@@ -255,9 +302,15 @@ class Delivery:
             else:
                 index.entries.pop(entry.path, None)
         if guarded:
-            write_acls(guarded, index.path + ".acl")
+            file_acls.write_acls(guarded, self.scratch)
         for entry in guarded:
             set_status(entry.path, entry)
+        for entry in entries:
+            if entry.kind in REGULAR and entry.first_name:
+                self.join(entry)
+        for path in granted:
+            if CAPABILITY in granted[path]:
+                write_attributes(path, {CAPABILITY: granted[path][CAPABILITY]}, self.scratch)
         for directory in self.touched:
             if os.path.isdir(directory):
                 flush(directory)
@@ -293,10 +346,15 @@ class Delivery:
         self.require_directories_above(path)
         if not os.path.isdir(os.path.dirname(path)):
             os.makedirs(os.path.dirname(path), PUBLIC_DIRECTORY)
-        if entry.has_content_of(self.index[path]):
+        present = self.index[path]
+        if entry.has_content_of(present):
+            if present.first_name and present.first_name != entry.first_name:
+                self.part(present)
+            write_attributes(path, changed_attributes(present.attributes, entry.attributes), self.scratch)
             set_status(path, entry)
             return
         if entry.kind in REGULAR:
+            write_attributes(self.draft(path), changed_attributes("", entry.attributes), self.scratch)
             set_status(self.draft(path), entry)
             os.rename(self.draft(path), path)
         else:
@@ -304,10 +362,40 @@ class Delivery:
                 os.symlink(entry.content, path)
             else:
                 os.mkdir(path, stat.S_IRWXU)
+                write_attributes(path, changed_attributes("", entry.attributes), self.scratch)
             set_status(path, entry)
         self.touched[os.path.dirname(path)] = None
         if entry.kind != DIRECTORY:
             self.written.append(path)
+
+    def part(self, present):
+        # type: (Entry) -> None
+        """Replaces a hard link with a file of its own."""
+        name = self.draft(present.path)
+        original, file = open_file(present.path), open(name, "wb")
+        shutil.copyfileobj(original, file)
+        original.close()
+        file.close()
+        write_attributes(name, changed_attributes("", present.attributes), self.scratch)
+        set_status(name, present)
+        flush(name)
+        os.rename(name, present.path)
+        self.touched[os.path.dirname(present.path)] = None
+
+    def join(self, entry):
+        # type: (Entry) -> None
+        """Makes it a hard link, unless the administrator has adapted the file under its first name."""
+        first = self.index[entry.first_name]
+        if not entry.has_content_of(first) or first.first_name != entry.first_name:
+            return
+        self.require_directories_above(first.path)
+        if os.lstat(first.path).st_ino != os.lstat(entry.path).st_ino:
+            name = self.draft(entry.path) + ".link"
+            if os.path.exists(name):
+                os.remove(name)
+            os.link(first.path, name)
+            os.rename(name, entry.path)
+            self.touched[os.path.dirname(entry.path)] = None
 
     def relabel(self, paths):
         # type: (list[str]) -> None

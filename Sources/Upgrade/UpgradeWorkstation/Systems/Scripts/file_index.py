@@ -10,7 +10,7 @@ import stat
 import sys
 import time
 
-from file_acls import read_acls
+from file_acls import CAPABILITY, as_attributes, read_acls, read_attributes
 from file_rules import ABSENT, DIRECTORY, FILE, LINK, MOUNT, PROGRAM, REGULAR, Entry, is_below, is_code_in_usr
 from node_text import decode, digest, encode, hashing, names_in, read
 from old_files import STATE, foreign_mounts, is_gone, is_pid_file, loose_mounts, owner
@@ -44,8 +44,11 @@ def as_line(entry):
     # type: (Entry) -> bytes
     texts = [entry.path, entry.kind, entry.user, entry.group, entry.content, entry.stamp, entry.acl]
     numbers = [entry.mode, entry.uid, entry.gid, entry.modified, entry.size, entry.is_adapted, entry.has_changed]
+    texts += ["%d" % number for number in numbers]
+    if entry.attributes or entry.has_capabilities or entry.first_name:
+        texts += [entry.attributes, "%d" % entry.has_capabilities, entry.first_name]
     words = [text.replace("%", "%25").replace(" ", "%20").replace("\n", "%0a") for text in texts]
-    return bytes_of(" ".join(words + ["%d" % number for number in numbers]) + "\n")
+    return bytes_of(" ".join(words) + "\n")
 
 
 def bytes_of(text):
@@ -70,14 +73,16 @@ def next_entry(lines):
     line = decode(lines.readline())
     if line == "\n":
         return None
-    words = line.split(" ")
-    if len(words) != 14 or not line.endswith("\n"):
+    words = line[:-1].split(" ")
+    if len(words) not in (14, 17) or not line.endswith("\n"):
         raise ValueError("the list of files is incomplete")
-    texts = [word.replace("%0a", "\n").replace("%20", " ").replace("%25", "%") for word in words[:7]]
+    texts = [word.replace("%0a", "\n").replace("%20", " ").replace("%25", "%") for word in words]
     entry = Entry(texts[0], texts[1])
-    entry.user, entry.group, entry.content, entry.stamp, entry.acl = texts[2:]
+    entry.user, entry.group, entry.content, entry.stamp, entry.acl = texts[2:7]
     entry.mode, entry.uid, entry.gid, entry.modified, entry.size = [int(word) for word in words[7:12]]
-    entry.is_adapted, entry.has_changed = [bool(int(word)) for word in words[12:]]
+    entry.is_adapted, entry.has_changed = [bool(int(word)) for word in words[12:14]]
+    if texts[14:]:
+        entry.attributes, entry.has_capabilities, entry.first_name = texts[14], bool(int(texts[15])), texts[16]
     return entry
 
 
@@ -108,6 +113,15 @@ def flush(path):
     descriptor = os.open(path, os.O_RDONLY)
     os.fsync(descriptor)
     os.close(descriptor)
+
+
+def note_hard_links(files):
+    # type: (list[list[Entry]]) -> None
+    """Each list has all the names of one file."""
+    for names in files:
+        first_name = len(names) > 1 and min([entry.path for entry in names]) or ""
+        for entry in names:
+            entry.first_name = first_name
 
 
 class Index:
@@ -173,6 +187,7 @@ class Index:
         # type: (bool, int | None) -> None
         """A change before the time `since` is in the record of this old system, and has arrived with that."""
         found = {}  # type: dict[str, Entry]
+        files = {}  # type: dict[tuple[int, int], list[Entry]]
         pending = [tree for tree in self.rules.trees if not COMMON.match(tree)]
         while pending:
             path = pending.pop()
@@ -193,6 +208,9 @@ class Index:
                 continue
             if entry.kind != ABSENT:
                 found[path] = entry
+                # A running service may give a removed file's inode to another one during the scan.
+                if entry.kind in REGULAR and status.st_nlink > 1:
+                    files.setdefault((status.st_dev, status.st_ino), []).append(entry)
                 self.judge(entry, is_giver)
                 if since is not None:
                     entry.has_changed = status.st_ctime >= since - RESOLUTION and entry.kind != DIRECTORY
@@ -207,8 +225,13 @@ class Index:
                 found[path].has_changed = found[path].has_changed and (since is None or self.is_last)
         guarded = [entry.path for entry in found.values() if entry.kind in REGULAR + (DIRECTORY,)]
         acls = read_acls(guarded, self.path + ".acl", self.is_last)
+        attributes = read_attributes(guarded, self.path + ".acl", is_giver)
         for path in guarded:
             found[path].acl = acls.get(path, "")
+            values = attributes.get(path, {})
+            found[path].has_capabilities = values.pop(CAPABILITY, None) is not None
+            found[path].attributes = as_attributes(values)
+        note_hard_links(list(files.values()))
         self.entries = found
         self.is_first = False
 

@@ -3,7 +3,7 @@
 import shutil
 import sys
 
-from file_index import BLOCK, checksum, flush
+from file_index import BLOCK, checksum, flush, note_hard_links
 from file_rules import DIRECTORY, FILE, LINK, PROGRAM, REGULAR, Entry, is_below
 from node_text import decode
 from old_files import STATE
@@ -51,13 +51,18 @@ def deliver(archive, delivery):
     index = delivery.index
     members = {}
     given = {}
+    files = {}  # type: dict[str, list[Entry]]
     for member in archive.getmembers():
         path = member.name[1:]
         # The archive also has the files of the node's other services.
         if is_below(path, index.rules.trees) and not (SYSTEM.match(path) or COMMON.match(path)):
             members[path], given[path] = member, entry_of(member, archive)
-            # A record has no ACLs.
-            given[path].acl = given[path].kind == index[path].kind and index[path].acl or ""
+            # A record has no extended attributes.
+            if given[path].kind == index[path].kind:
+                given[path].acl, given[path].attributes = index[path].acl, index[path].attributes
+            if given[path].kind in REGULAR:
+                files.setdefault(member.islnk() and member.linkname or member.name, []).append(given[path])
+    note_hard_links(list(files.values()))
     # It says nothing about a tree that only another node's survey has found.
     known = dict.fromkeys(given)
     entries = delivery.choose(given, dict([item for item in index.entries.items() if is_below(item[0], known)]))

@@ -23,6 +23,11 @@ class Entry:
         self.user = self.group = ""
         # The lines of getfacl; empty if the mode says it all.
         self.acl = ""
+        # The other extended attributes, as NAME=VALUE in hexadecimal, with commas. Capabilities are never copied.
+        self.attributes = ""
+        self.has_capabilities = False
+        # If the service's trees have several hard links to the file, the first of them.
+        self.first_name = ""
         # The checksums of a file's blocks, or the target of a link.
         self.content = ""
         # While the file's status has this value, its content is the same. Empty if that is not certain.
@@ -34,6 +39,16 @@ class Entry:
     def has_content_of(self, other):
         # type: (Entry) -> bool
         return (self.kind, self.content) == (other.kind, other.content)
+
+    def adds_to(self, other):
+        # type: (Entry) -> bool
+        """Whether `other` has the same content, but lacks something that prepare.sh does not restore."""
+        return self.has_content_of(other) and bool(
+            (self.acl and not other.acl)
+            or (self.attributes and not other.attributes)
+            or (self.has_capabilities and not other.has_capabilities)
+            or (self.first_name and not other.first_name)
+        )
 
 
 def is_below(path, tops):
@@ -137,8 +152,8 @@ class Rules:
                 is_foreign = is_below(COMPANION.sub("", path), self.foreign)
                 if not (is_foreign or entry.has_content_of(former)):
                     disputed.append(path)
-                # Only a missing ACL is no sign of another service's work.
-                if is_foreign or not entry.has_content_of(former) or former.acl or not entry.acl:
+                # Only a missing ACL, attribute or hard link is no sign of another service's work.
+                if is_foreign or not entry.adds_to(former):
                     continue
             chosen.append(path)
             if entry.kind != ABSENT:
@@ -167,8 +182,7 @@ class Rules:
         """Whether the giver's entry replaces the receiver's."""
         if self.is_adapted(given):
             return False
-        # prepare.sh restores no ACL.
-        if given.acl and not present.acl and given.has_content_of(present):
+        if given.adds_to(present):
             return True
         entry = given.kind == ABSENT and present or given
         # In /var, data may well have the name of a setting.
