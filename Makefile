@@ -159,7 +159,7 @@ test-conversion: setup-interop build-tests
 	python3 -m lab.conversion.recovery $(if $(filter-out all,$(SAMPLE)),--sample)
 	python3 -m unittest lab.conversion.test_judge lab.conversion.test_plan lab.conversion.test_devices lab.conversion.test_ports \
 		lab.conversion.test_failed_stop lab.conversion.test_local_files lab.conversion.test_boot_check \
-		lab.conversion.test_common_trees lab.isolation.test_starts lab.sweep.test_secrets
+		lab.conversion.test_common_trees lab.conversion.test_keyrings lab.isolation.test_starts lab.sweep.test_secrets
 
 .PHONY: cases release-check soak setup-cases
 cases:

@@ -42,6 +42,7 @@ LIMITS = {
     "a test start reaches no other host": r"unreachable|No route to host|name resolution|HTTP 50[234]",
     "a test start reaches no other daemon": r"(?i)connect.*(\.sock\b|\.s\.PGSQL|127\.0\.0\.1|localhost)",
     "a test start may not mount, or change the kernel": r"\b(u?mount|modprobe|insmod|sysctl|chrt):|/proc/sys/",
+    "a test start has no kernel keyrings": r"\b(keyctl\w*|add_key|request_key|kinit):|KEYRING:",
 }
 FAILED_CALL = re.compile(r'(\w+)\([^"]*"([^"]+)"(.*) = -1 (E\w+) \((.*)\)')
 

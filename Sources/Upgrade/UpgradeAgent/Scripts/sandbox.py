@@ -1,11 +1,14 @@
 """The second stage of a test start: replaces the root with a disposable view of it, and gives up its privileges."""
 
+import ctypes
+import errno
 import os
 import re
 import shutil
 import stat
+import struct
 import sys
-from typing import List, NamedTuple, Sequence
+from typing import Dict, List, NamedTuple, Sequence
 
 from . import network
 from .system import (
@@ -37,6 +40,18 @@ CAPABILITIES = (
     "audit_write chown dac_override fowner fsetid ipc_lock ipc_owner kill lease net_admin net_bind_service "
     "net_broadcast net_raw setfcap setgid setpcap setuid sys_chroot sys_ptrace sys_resource"
 ).split()
+# By machine, for each of its AUDIT_ARCH values, the numbers of add_key, request_key and keyctl. Bit 30 means x32.
+KEY_CALLS: Dict[str, Dict[int, Sequence[int]]] = {
+    "x86_64": {0xC000003E: (248, 249, 250, 0x400000F8, 0x400000F9, 0x400000FA), 0x40000003: (286, 287, 288)},
+    "aarch64": {0xC00000B7: (217, 218, 219), 0x40000028: (309, 310, 311)},
+    "ppc64le": {0xC0000015: (269, 270, 271)},
+    "s390x": {0x80000016: (278, 279, 280), 0x16: (278, 279, 280)},
+}
+# linux/filter.h, linux/seccomp.h and linux/prctl.h
+BPF_LOAD, BPF_JUMP_IF_EQUAL, BPF_RETURN = 0x20, 0x15, 0x06
+OFFSET_OF_NUMBER, OFFSET_OF_ARCHITECTURE = 0, 4
+SECCOMP_RET_ERRNO, SECCOMP_RET_ALLOW = 0x50000, 0x7FFF0000
+PR_SET_SECCOMP, SECCOMP_MODE_FILTER = 22, 2
 
 
 class Mount(NamedTuple):
@@ -114,6 +129,28 @@ def protect_proc() -> None:
             mount("-o", "remount,bind,ro", entry.path)
 
 
+def hide_keyrings() -> None:
+    """A new session keyring would leave root those of each user, so the kernel now seems to have no keyrings at all."""
+    machine = os.uname().machine
+    if machine not in KEY_CALLS:
+        raise Outcome(Verdict.UNKNOWN, f"a test start cannot protect the node's keyrings on {machine}")
+    program = []
+    for architecture, numbers in KEY_CALLS[machine].items():
+        program += [(BPF_LOAD, 0, 0, OFFSET_OF_ARCHITECTURE)]
+        program += [(BPF_JUMP_IF_EQUAL, 0, 1 + 2 * len(numbers), architecture), (BPF_LOAD, 0, 0, OFFSET_OF_NUMBER)]
+        for number in numbers:
+            program += [(BPF_JUMP_IF_EQUAL, 0, 1, number), (BPF_RETURN, 0, 0, SECCOMP_RET_ERRNO | errno.ENOSYS)]
+    program += [(BPF_RETURN, 0, 0, SECCOMP_RET_ALLOW)]
+    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *each) for each in program))
+    header = struct.pack("HP", len(program), ctypes.addressof(code))
+    # With CAP_SYS_ADMIN, this does not need no_new_privs, which would disable the service's setuid programs.
+    if ctypes.CDLL(None, use_errno=True).prctl(PR_SET_SECCOMP, ctypes.c_ulong(SECCOMP_MODE_FILTER), header) != 0:
+        raise Outcome(Verdict.UNKNOWN, f"seccomp cannot protect the node's keyrings: {os.strerror(ctypes.get_errno())}")
+    for path in ("/proc/keys", "/proc/key-users"):
+        if os.path.exists(path):
+            mount("--bind", "/dev/null", path)
+
+
 def add_storage(mounts: Sequence[str]) -> None:
     """Agents and scripts check that their storage is a mount point."""
     for index, path in enumerate(mounts):
@@ -174,6 +211,7 @@ def isolate(request: Fields) -> None:
 
     network.imitate(request["network"], request["addresses"])
     protect_proc()
+    hide_keyrings()
     add_storage(storage)
     # The name may come from DNS.
     with open("/etc/hosts", "a") as file:
