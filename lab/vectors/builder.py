@@ -83,6 +83,8 @@ class Builder(Reader):
         return size if isinstance(size, int) else PAYLOAD
 
     def terminated(self, name: str) -> int:
+        if isinstance(text := self.lookup(self.prefix + name), str):
+            return len(text) + 1
         return 20 if self.fills_text else 7
 
     def has_entry(self, index: int) -> bool:

@@ -41,6 +41,8 @@ GROUPS = [
 GROUPD = [*GROUPS, "barrier"]
 GROUPD_SIZE = 88
 NEWNODE = 1
+ADDRESS_LIMIT = 10
+NAME_LIMIT = 254
 
 
 def membership(dialect: str) -> list[str]:
@@ -119,7 +121,7 @@ def membership_message(r: Reader, name: str, dialect: str) -> None:
             r.text("cluster_name", 16)
             r.require(length in (16, 28), Flaw.ADDRESS)
             addresses(r, count)
-            r.text("node_name")
+            r.require(len(r.text("node_name")) <= NAME_LIMIT, Flaw.LIMIT)
         case "leave":
             r.integer("reason", 1)
         case "hello":
@@ -168,7 +170,7 @@ def node_list(r: Reader) -> None:
 
 
 def addresses(r: Reader, count: int) -> None:
-    r.require(count <= 10, Flaw.LIMIT)
+    r.require(count <= ADDRESS_LIMIT, Flaw.LIMIT)
     for _ in r.entries("addresses", count):
         # A receiver swaps nothing, although the family and the scope id are in the sender's order.
         family = r.integer("family", 2)

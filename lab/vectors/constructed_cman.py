@@ -98,7 +98,12 @@ def cases(dialect: str) -> Iterator[Case]:
         comment = "A big-endian host sends the flags of an ACK in its own order, so a receiver reads NOACK as 0x100."
         flags = int.from_bytes(NOACK.to_bytes(4, "big"), "little")
         yield Case("ack-big", comment, build(dialect, "ack", {**shapes["ack"], "cman.flags": flags}), "big")
+    if dialect not in SHORT_HEADER:
+        for name in ("hello", "sm-leave-req", "data"):
+            datagram = build(dialect, f"{name}-source-port-0", {**shapes[name], "source_port": 0})
+            yield Case(f"{name}-source-port-0", "Only the target port tells which message it is.", datagram)
     yield from invalid(dialect, shapes)
+    yield from limits(dialect, shapes)
 
 
 def invalid(dialect: str, shapes: dict[str, Given]) -> Iterator[Case]:
@@ -130,3 +135,26 @@ def invalid(dialect: str, shapes: dict[str, Given]) -> Iterator[Case]:
         yield case(f"{shape}-258-addresses", Flaw.LIMIT, comment, patched(shape, 5 + name_length, 1), shape)
     comment = "The length of an address is neither 16 nor 28, if all four bytes are read."
     yield case("joinreq-address-length", Flaw.ADDRESS, comment, patched("joinreq", 31, 1), "joinreq")
+
+
+def limits(dialect: str, shapes: dict[str, Given]) -> Iterator[Case]:
+    """JOINREQ's limits, and the end of a node's name. No case has 0 or 11 addresses: the decoder accepts them."""
+
+    def joinreq(name: str, comment: str, given: Given, flaw: Flaw | None = None) -> Case:
+        datagram = build(dialect, f"joinreq-{name}", {**shapes["joinreq"], **given})
+        return Case(f"joinreq-{name}", comment, datagram, flaw=flaw, requirements="CMAN-4.2-1")
+
+    yield joinreq("1-address", "The shortest list of addresses.", {"num_addr": 1})
+    count = cman.ADDRESS_LIMIT
+    yield joinreq(f"{count}-addresses", "The longest list of addresses.", {"num_addr": count})
+    name = "n" * cman.NAME_LIMIT
+    yield joinreq(f"name-{len(name)}-bytes", "The longest name.", {"node_name": name})
+    yield joinreq(
+        f"name-{len(name) + 1}-bytes", "The name is one byte too long.", {"node_name": name + "n"}, Flaw.LIMIT
+    )
+    for shape in ("joinreq", "starttrans-newnode", "nominate-newnode"):
+        datagram = build(dialect, shape, shapes[shape])
+        yield Case(f"{shape}-trailing", "The node's name ends at its NUL.", datagram + b"stale")
+        ids = f"{OF_DIALECT[dialect]} {OF_KERNEL_MESSAGE.get(f'cman.{shape}', '')}"
+        comment = "The node's name lacks its NUL."
+        yield Case(f"{shape}-short", comment, datagram[:-1], flaw=Flaw.TRUNCATED, requirements=ids)

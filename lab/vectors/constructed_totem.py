@@ -145,6 +145,13 @@ def cases(dialect: str) -> Iterator[Case]:
     yield from envelopes(dialect)
 
 
+def long_lists(dialect: str, order: Order) -> list[str]:
+    """The lists of a join to fill. 384 full addresses take up to 200 kB of JSON, so each byte order gets one list."""
+    if dialect in (T2005, CS3):
+        return ["proc_list", "failed_list"]
+    return ["proc_list" if order == "little" else "failed_list"]
+
+
 def ring_messages(dialect: str, order: Order) -> Iterator[Case]:
     for message in totem.messages(dialect):
         m = Maker(dialect, message, order)
@@ -159,6 +166,10 @@ def ring_messages(dialect: str, order: Order) -> Iterator[Case]:
             yield m.case("The addresses are IPv6.", m.whole(message, {"family": 10}))
     m = Maker(dialect, "token-30-retransmissions", order)
     yield m.case("The longest retransmit list.", m.ring("token", {"rtr_list_entries": 30}), "TOTEM-4.1-2")
+    count = totem.SLOTS_2005 if dialect == T2005 else totem.MEMBER_LIMIT
+    for name in long_lists(dialect, order):
+        m = Maker(dialect, f"join-{count}-in-{name}", order)
+        yield m.case("The longest list.", m.ring("join", {f"{name}_entries": count}))
     if dialect not in (T2005, OPENAIS):
         m = Maker(dialect, "leave", order)
         yield m.case("A join with the node id 0.", m.ring("join", {"totem.nodeid": 0}), "SRP-8-1")
@@ -275,11 +286,12 @@ def invalid_ring_messages(dialect: str, order: Order) -> Iterator[Case]:
         offset = {CS3: 17, CS2: 53}.get(dialect, 52)
         packet = patched(m.ring("join"), offset, 0x40000003, 4)
         yield case("join-overflow", Flaw.LIMIT, "The count is 2^30 + 3.", packet, "TOTEM-4.7-1")
-    if dialect in (T2005, CS3):
-        count = 1 + (totem.SLOTS_2005 if dialect == T2005 else totem.MEMBER_LIMIT)
-        for name in ("proc_list", "failed_list"):
-            packet = m.ring("join", {f"{name}_entries": count})
-            yield case(f"join-{count}-in-{name}", Flaw.LIMIT, "The list is one entry too long.", packet, "TOTEM-4.4-1")
+    count = 1 + (totem.SLOTS_2005 if dialect == T2005 else totem.MEMBER_LIMIT)
+    # Drawing from `m` would change the later vectors of corosync 2.
+    maker = Maker(dialect, "join-too-long", order) if dialect == CS2 else m
+    for name in long_lists(dialect, order):
+        packet = maker.ring("join", {f"{name}_entries": count})
+        yield case(f"join-{count}-in-{name}", Flaw.LIMIT, "The list is one entry too long.", packet, "TOTEM-4.4-1")
     if dialect == CS3:
         packet = patched(m.ring("token"), 1, 0x71)
         yield case("magic", Flaw.MAGIC, "The second byte of the magic number is wrong.", packet, identity)
