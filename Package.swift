@@ -265,8 +265,8 @@ Part.bridge.tests("Bridging", ["Bridging", "EngineKit"])
 Part.bridge.tests(
     "Sides",
     [
-        "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Sides", "Simulation",
-        "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
+        "BridgeDecisions", "Bridging", "Captures", "ClusterServices", "CmanNode", "CmanWire", "EngineKit", "Sides",
+        "Simulation", "TestSupport", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat",
     ]
 )
 

@@ -27,12 +27,14 @@ package struct BridgeMachine {
         /// The upgraded node on which this bridge runs; nil for a separate host.
         package var hostNode: UInt32?
         package var helloPeriod: Interval
+        var longestStaleView: Interval
         package var token: Interval
         package var consensus: Interval
 
         package init(_ configuration: BridgeEngineConfiguration, hostNode: UInt32?) {
             self.hostNode = hostNode
             helloPeriod = configuration.legacy.timers.hello
+            longestStaleView = configuration.legacy.timers.longestStaleView
             token = configuration.totem.timers.token
             consensus = configuration.totem.timers.consensus
         }
@@ -58,6 +60,8 @@ package struct BridgeMachine {
     var reachComparison: ReachComparison?
     var ringBrokenSince: Instant?
     var lastReview: Instant?
+    /// From when a kernel that this engine has never heard counts no proxy any more.
+    private var staleViewsEnd: Instant?
     /// Until when the ring gets no proxies, because this host has been paused.
     var awakeningEnd = Instant.zero
     /// Whether the corosync of this host has ever answered.
@@ -77,8 +81,8 @@ package struct BridgeMachine {
     /// Starts the engine, unless this bridge is the standby.
     package mutating func start(at now: Instant, into effects: inout BridgeEffects) {
         guard isActive else { return }
-        let kernels = fencing.records.filter { $1.side == .legacy && [.member, .failed].contains($1.standing) }
-        engine.presumeStaleViews(of: kernels.keys, at: now)
+        engine.presumeStaleViews(of: fencing.possibleKernels, at: now)
+        staleViewsEnd = now + rules.longestStaleView
         engine.start(at: now, into: &effects)
     }
 
@@ -106,6 +110,7 @@ package struct BridgeMachine {
         standby?.hasRingLink = surroundings.hasLink.totem
         hasSeenCorosync = hasSeenCorosync || surroundings.ring != nil
         guard isActive else { return nil }
+        if let staleViewsEnd, staleViewsEnd <= now { fencing.forgetUnseen() }
         let status = engine.status(at: now)
         reviewOwnNode(status, surroundings, at: now, into: &effects)
         engine.setSilentRingNodes(silentRingNodes(status, surroundings, at: now), at: now, into: &effects)

@@ -45,6 +45,18 @@ package struct FencingMachine {
 
     package typealias Record = NodeRecord
 
+    /// What a process leaves to the next.
+    package struct Memory: Equatable, Sendable {
+        package var records: [UInt32: Record]
+        /// See `FencingMachine.unseen`.
+        package var unseen: Set<UInt32>
+
+        package init(records: [UInt32: Record] = [:], unseen: Set<UInt32> = []) {
+            self.records = records
+            self.unseen = unseen
+        }
+    }
+
     /// One fence method to run.
     package struct Attempt: Equatable {
         package var node: UInt32
@@ -71,6 +83,8 @@ package struct FencingMachine {
 
     package private(set) var rules: Rules
     package private(set) var records: [UInt32: Record]
+    /// The nodes that may have been members before the records began, and that have not been seen since.
+    package private(set) var unseen: Set<UInt32>
     package private(set) var votes: PresentVotes
     package private(set) var running: Attempt?
     private var natives = PerSide<Set<UInt32>>(both: [])
@@ -78,12 +92,14 @@ package struct FencingMachine {
     private var listeningSince = PerSide<Instant?>(both: nil)
     private var lastAdvance = Instant.zero
 
-    /// `records` are those of the previous process.
-    package init(_ rules: Rules, records: [UInt32: Record] = [:]) {
+    /// `memory` is that of the previous process. It is nil if that is lost, which looks the same as a first start.
+    package init(_ rules: Rules, memory: Memory? = nil) {
         self.rules = rules
         votes = rules.votes
-        self.records = records.filter { rules.votes.configured[$0.key] != nil }
-        progress = self.records.filter { $0.value.standing == .failed }.mapValues { _ in Progress() }
+        let configured = Set(rules.votes.configured.keys)
+        records = (memory?.records ?? [:]).filter { configured.contains($0.key) }
+        unseen = configured.intersection(memory?.unseen ?? configured)
+        progress = records.filter { $0.value.standing == .failed }.mapValues { _ in Progress() }
     }
 
     // MARK: Inputs
@@ -91,13 +107,14 @@ package struct FencingMachine {
     /// Starts over with the knowledge of another bridge. A running attempt still has to `finish`.
     package mutating func adopt(_ briefing: Briefing?) {
         let attempt = running
-        self = FencingMachine(rules, records: briefing?.nodes ?? [:])
+        self = FencingMachine(rules, memory: briefing.map { Memory(records: $0.nodes, unseen: Set($0.unseen ?? [])) })
         votes.seen = briefing?.votes ?? [:]
         running = attempt
     }
 
     package mutating func memberUp(_ node: UInt32, on side: SideID) {
         natives[side].insert(node)
+        unseen.remove(node)
         // It may have rebooted, or changed sides.
         if records[node] != Record(side: side, standing: .member) { votes.seen[node] = nil }
         set(Record(side: side, standing: .member), of: node)
@@ -114,6 +131,9 @@ package struct FencingMachine {
         case .unobserved: listeningSince[side] = nil
         }
     }
+
+    /// The unseen nodes have been silent for so long that their past no longer matters.
+    mutating func forgetUnseen() { unseen = [] }
 
     /// The administrator states that `node` is off. This has no effect unless the node waits to be fenced.
     package mutating func confirm(_ node: UInt32) {
@@ -208,6 +228,13 @@ package struct FencingMachine {
     }
 
     // MARK: Outputs
+
+    package var memory: Memory { Memory(records: records, unseen: unseen) }
+
+    /// The nodes that may still run kernel cman.
+    var possibleKernels: Set<UInt32> {
+        unseen.union(records.filter { $1.side == .legacy && [.member, .failed].contains($1.standing) }.keys)
+    }
 
     /// The failed node whose proxy must join `side` to count its members; nil if they could not be a majority anyway.
     package func witness(on side: SideID) -> UInt32? {

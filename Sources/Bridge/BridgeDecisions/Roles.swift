@@ -89,6 +89,7 @@ extension BridgeMachine {
             isHealthy: isHealthy
         )
         briefing.votes = fencing.votes.seen
+        briefing.unseen = fencing.unseen.isEmpty ? nil : fencing.unseen.sorted()
         standby?.briefing = briefing
     }
 

@@ -50,8 +50,12 @@ package struct HostChecks {
             )
         }
         guard local.seat != nil || local.node != nil else {
-            let summary = "the key and the addresses are not checked, because this is neither of the two hosts"
-            let finding = Finding.note(nil, summary, remedy: "repeat the check on \(pair.first.name)")
+            let summary = "the two bridges' key and addresses are not checked, because this host has neither address"
+            let finding = Finding.note(
+                nil,
+                summary,
+                remedy: "repeat the check on \(pair.first.name) once it is upgraded"
+            )
             return findings + [finding.omitting(.unchecked("the standby's key and addresses"))]
         }
         do {

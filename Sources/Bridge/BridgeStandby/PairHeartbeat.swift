@@ -53,6 +53,8 @@ package struct Briefing: Codable, Equatable, Sendable {
     package var isHealthy: Bool
     /// See `PresentVotes.seen`.
     package var votes: [UInt32: UInt32]?
+    /// See `FencingMachine.unseen`.
+    package var unseen: [UInt32]?
 
     package init(nodes: [UInt32: NodeRecord], configVersion: UInt32, ringSequences: [UInt32: UInt64], isHealthy: Bool) {
         self.nodes = nodes

@@ -45,7 +45,7 @@ private final class Bench {
     }
 
     func restart() {
-        machine = FencingMachine(machine.rules, records: machine.records)
+        machine = FencingMachine(machine.rules, memory: machine.memory)
         for node in evidence.answering.totem { machine.memberUp(node, on: .totem) }
     }
 }

@@ -9,6 +9,7 @@ import LinuxRuntime
 import Logging
 import TestSupport
 import Testing
+import UpgradeModel
 
 @testable import BridgeProgram
 
@@ -58,23 +59,39 @@ import Testing
         let file = FencingFile(besideState: "\(folder.path)/state", logger: logger)
         let text = #"{"legacy":[{"id":1,"standing":"failed"}],"totem":[{"id":2,"standing":"member"}]}"#
         try folder.write("state.fencing", text)
-        let records = file.read()
-        #expect(records == [1: .init(side: .legacy, standing: .failed), 2: .init(side: .totem, standing: .member)])
+        var memory = try #require(file.read())
+        let records: [UInt32: FencingMachine.Record] = [
+            1: .init(side: .legacy, standing: .failed), 2: .init(side: .totem, standing: .member),
+        ]
+        #expect(memory == .init(records: records))
         try folder.write("state.fencing", String(text.dropLast(9)))
-        #expect(file.read().isEmpty)
-        file.save(records)
+        #expect(file.read() == nil)
+        memory.unseen = [3, 4]
+        file.save(memory)
         file.flush()
-        #expect(file.read() == records)
+        #expect(file.read() == memory)
+    }
+
+    @Test func aNodeStaysUnseenAcrossRestartsAndTakeovers() {
+        let rules = FencingMachine.Rules(votes: .init(configured: [1: 1, 2: 1, 3: 1]), methods: [:], delay: .zero)
+        var first = FencingMachine(rules, memory: nil)
+        first.memberUp(1, on: .legacy)
+        first.memberUp(3, on: .legacy)
+        first.memberDown(3, .left, on: .legacy)
+        var next = FencingMachine(rules, memory: first.memory)
+        #expect(next.unseen == [2])
+        next.adopt(nil)
+        #expect(next.unseen == [1, 2, 3])
     }
 
     @Test func aFailedWriteIsKnownUntilOneSucceeds() throws {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let file = FencingFile(besideState: "\(folder.path)/later/still/state", logger: logger)
-        file.save([:])
+        file.save(.init())
         file.flush()
         #expect(file.failure?.contains("must be fenced") == true)
         try RuntimeDirectory.make(containing: "\(folder.path)/later/state")
-        file.save([:])
+        file.save(.init())
         file.flush()
         #expect(file.failure == nil)
     }

@@ -1,3 +1,4 @@
+import BridgeDecisions
 import Bridging
 import ClusterServices
 import CmanNode
@@ -210,7 +211,10 @@ final class Lab {
         set { bridgeHost.journal = newValue }
     }
 
-    func loseFencingRecords() { bridgeHost.fencingRecords.removeAll() }
+    func loseFencingRecords() { bridgeHost.fencingMemory = nil }
+
+    /// The next process believes that no node has ever been a member.
+    func emptyFencingRecords() { bridgeHost.fencingMemory = .init() }
 
     /// The process dies: nothing more is sent.
     func killBridge() { bridgeHost.crash() }

@@ -43,8 +43,13 @@ import Testing
         expectBriefLossOfQuorum(lab)
     }
 
-    /// Kernel 1 drops everybody else, and kernel 2 hears nothing of that. `Lab` fails a join that would crash it.
-    @Test(.slow, arguments: [100, 1000, 3000, 8000] as [Int64])
+    /// Whether kernel 1 has admitted a proxy that kernel 2 still counts, so that a repair could have crashed the latter.
+    private func endangersKernel2(_ lab: Lab) -> Bool {
+        lab.legacyMembers(1).contains { $0 > 2 && lab.legacyMembers(2).contains($0) }
+    }
+
+    /// Kernel 1 drops everybody else, and kernel 2 hears nothing of that.
+    @Test(.slow, arguments: [100, 1000, 3000, 8000, 45_000] as [Int64])
     func noProxyRejoinsWhileAStrayKernelCountsIt(milliseconds: Int64) {
         let lab = halves()
         func cut(_ isCut: Bool) {
@@ -57,14 +62,14 @@ import Testing
         lab.sendFromLegacy(1, numbers: 1...1)
         #expect(lab.run(atMost: .seconds(20)) { $0.legacyMembers(1) == [1] })
         lab.cutLegacy(false, [1])
-        lab.run(for: .milliseconds(milliseconds))
+        #expect(!lab.run(atMost: .milliseconds(milliseconds), until: endangersKernel2), "\(lab.description)")
         cut(false)
         // Kernel 2 may claim quorum until it has given up its own transition.
         #expect(lab.run(atMost: .seconds(240)) { $0.legacyMembers(1) == [1, 3, 4] }, "\(lab.description)")
     }
 
     /// Kernel 2 is cut off as the bridge dies. Returns whether a proxy of the next process joins while it still counts
-    /// that proxy, so that a repair at that moment would crash it.
+    /// that proxy.
     private func joinsBesideStrayKernel(_ lab: Lab, whileDown: () -> Void) -> Bool {
         lab.cutLegacy(true, [2])
         lab.cutLegacy(true, from: 1, to: 2)
@@ -75,7 +80,7 @@ import Testing
         whileDown()
         lab.startBridge(seed: 99)
         #expect(lab.run(atMost: .seconds(60)) { $0.legacyMembers(1).count > 1 }, "\(lab.description)")
-        return lab.legacyMembers(1).dropFirst().contains(where: lab.legacyMembers(2).contains)
+        return endangersKernel2(lab)
     }
 
     @Test(.slow, arguments: [false, true], [0, 5, 10] as [Int64])
@@ -85,9 +90,41 @@ import Testing
         #expect(!joinsBesideStrayKernel(lab) { lab.run(for: .seconds(downtime)) })
     }
 
-    @Test(.slow) func withoutItsRecordsItWouldEndangerThatKernel() {
+    @Test(.slow, arguments: [false, true], [0, 5, 10] as [Int64])
+    func withoutRecordsItPresumesThatKernel(resumes: Bool, downtime: Int64) {
         let lab = halves()
-        #expect(joinsBesideStrayKernel(lab, whileDown: lab.loseFencingRecords))
+        if resumes { lab.keepResumeState() }
+        let isEndangered = joinsBesideStrayKernel(lab) {
+            lab.loseFencingRecords()
+            lab.run(for: .seconds(downtime))
+        }
+        #expect(!isEndangered)
+    }
+
+    /// The process in between begins new records, which lack the kernel that it does not hear.
+    @Test(.slow, arguments: [1, 4, 8] as [Int64]) func soDoesTheProcessAfterIt(seconds: Int64) {
+        let lab = halves()
+        let isEndangered = joinsBesideStrayKernel(lab) {
+            lab.loseFencingRecords()
+            lab.startBridge(seed: 98)
+            lab.run(for: .seconds(seconds))
+            lab.killBridge()
+        }
+        #expect(!isEndangered)
+    }
+
+    /// The control of the tests above.
+    @Test(.slow) func recordsThatOmitThatKernelWouldEndangerIt() {
+        let lab = halves()
+        #expect(joinsBesideStrayKernel(lab, whileDown: lab.emptyFencingRecords))
+    }
+
+    @Test(.slow) func lostRecordsDoNotDelayAWholeCluster() {
+        let lab = halves()
+        lab.killBridge()
+        lab.loseFencingRecords()
+        lab.startBridge(seed: 99)
+        expectBriefLossOfQuorum(lab)
     }
 
     /// A live kernel lost its first 13 answers while it waited for ARP.

@@ -17,9 +17,9 @@ import Testing
     @Test(arguments: releases) func theFencingRecordIsReadAndWrittenWhole(_ release: Release) throws {
         let folder = try TemporaryFolder()
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        let records = FencingFile(besideState: "\(release.folder)/bridge/state", logger: logger).read()
+        let memory = try #require(FencingFile(besideState: "\(release.folder)/bridge/state", logger: logger).read())
         let file = FencingFile(besideState: "\(folder.path)/state", logger: logger)
-        file.save(records)
+        file.save(memory)
         file.flush()
         let written = try JSONValue(try String(contentsOfFile: "\(folder.path)/state.fencing", encoding: .utf8))
         let released = try JSONValue(try release.text(of: "bridge/state.fencing"))

@@ -9,7 +9,7 @@ from lab.bridged.judge.fencing import fenced_at
 from lab.bridged.judge.messages import gap_ends
 
 NOTICE = 10
-"""How many seconds `status` may need to notice a fault. docs/limitations.md says 8."""
+"""How many seconds `status` may need to notice a fault. docs/upgrade/bridge.md says 8."""
 RESUMPTION = 5
 """How many seconds after `healthy` the first message may arrive."""
 DECLARED_DEAD = 35

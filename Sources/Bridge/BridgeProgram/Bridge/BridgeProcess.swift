@@ -190,7 +190,7 @@ public struct BridgeProcess: LoopParticipant {
         members = BridgedView(of: settings.nodes)
         sightings = Sightings(settings)
         snapshots = SnapshotSchedule()
-        fencer = try Fencer(settings, trustsRecords: state.writeFailure == nil, logger: logger)
+        fencer = try Fencer(settings, beside: state, logger: logger)
         machine = BridgeMachine(
             engine: BridgeEngine(configuration: configuration, seed: UInt64.random(in: 0 ... .max)),
             fencing: fencer.restoredMachine(settings),
@@ -205,7 +205,7 @@ public struct BridgeProcess: LoopParticipant {
 
     /// Forgets everything that was observed through an engine that has been replaced.
     mutating func forgetEngine() {
-        fencer.save(machine.fencing.records)
+        fencer.save(machine.fencing.memory)
         resumeRecord = ResumeRecord(in: state)
         resumeRecord.discard()
         hasLoggedResumption = false
@@ -227,6 +227,13 @@ public struct BridgeProcess: LoopParticipant {
             """
             bridge of cluster \(settings.cluster): \(settings.nodes.count) nodes, legacy on \(interfaces.legacy.name), \
             totem on \(interfaces.totem.name)
+            """
+        )
+        let timers = settings.legacyTimers
+        logger.info(
+            """
+            timers: hello \(timers.hello), deadNode \(timers.deadNode), transition \(timers.transition), \
+            token \(machine.rules.token), fencing delay \(settings.fencingDelay)
             """
         )
         machine.start(at: now, into: &effects)
@@ -416,7 +423,7 @@ public struct BridgeProcess: LoopParticipant {
         surroundings.ringVotes = ring?.votes ?? [:]
         fencer.collect(for: &machine.fencing, at: now)
         if let attempt = machine.review(surroundings, at: now, into: &effects) { fencer.start(attempt) }
-        fencer.save(machine.fencing.records)
+        fencer.save(machine.fencing.memory)
         for node in machine.isActive ? fencer.changes(in: machine.fencing) : [] {
             logger.log(level: node.isFenced ? .notice : .warning, "\(node.summary)")
             events.add(.alarm, side: node.side, node: node.id, node.summary, at: WallClock.now())

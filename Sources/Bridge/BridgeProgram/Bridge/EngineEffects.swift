@@ -85,7 +85,7 @@ extension BridgeProcess {
         case .note(let note):
             history.record(note, at: now)
             machine.record(note, at: now)
-            fencer.save(machine.fencing.records)
+            fencer.save(machine.fencing.memory)
             let text = BridgeLogText.describe(note, nodes: settings.nodes)
             logger.info("\(text)", metadata: BridgeLogText.fields(of: note))
             let change = members.apply(note) { [engine = machine.engine] in engine.bootTime(of: $0, on: $1) }

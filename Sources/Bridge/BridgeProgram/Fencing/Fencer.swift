@@ -18,25 +18,26 @@ struct Fencer {
     private var settings: FencingSettings
     private let logger: Logger
     private let file: FencingFile
-    private var saved: FencingFile.Records
+    private var saved: FencingMachine.Memory?
     private var run: FenceRun?
 
-    /// On a read-only disk, the records may be those of a node that has since returned and left cleanly.
-    init(_ settings: BridgeSettings, trustsRecords: Bool, logger: Logger) throws(ConfigurationError) {
+    init(_ settings: BridgeSettings, beside state: StateFile, logger: Logger) throws(ConfigurationError) {
         plan = try Self.plan(settings, logger)
         self.logger = logger
         self.settings = settings.fencing
         names = Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, $0.name) })
         file = FencingFile(besideState: settings.stateFile, logger: logger)
-        saved = trustsRecords ? file.read() : [:]
+        // On a read-only disk, the records may be those of a node that has since returned and left cleanly.
+        let trustsRecords = state.writeFailure == nil
+        saved = trustsRecords ? file.read(mustExist: !state.all(.ringSequence).isEmpty) : nil
         guard !trustsRecords else { return }
         logger.error("the state's disk cannot be written: fence by hand any node that is down now")
-        file.save(saved)
+        file.save(restoredMachine(settings).memory)
     }
 
     /// A machine with the records of the previous process.
     func restoredMachine(_ settings: BridgeSettings) -> FencingMachine {
-        FencingMachine(FencingMachine.Rules(settings, plan: plan), records: saved)
+        FencingMachine(FencingMachine.Rules(settings, plan: plan), memory: saved)
     }
 
     /// Throws if fencing is enabled, but some node cannot be fenced.
@@ -101,10 +102,10 @@ struct Fencer {
         }
     }
 
-    mutating func save(_ records: FencingFile.Records) {
-        guard records != saved || file.failure != nil else { return }
-        saved = records
-        file.save(saved)
+    mutating func save(_ memory: FencingMachine.Memory) {
+        guard memory != saved || file.failure != nil else { return }
+        saved = memory
+        file.save(memory)
     }
 
     private func log(_ outcome: FenceRun.Outcome, of attempt: FencingMachine.Attempt) {

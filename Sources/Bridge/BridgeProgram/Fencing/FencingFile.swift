@@ -9,11 +9,12 @@ import Synchronization
 
 /// Keeps the fencing records across a restart (docs/reference/formats.md).
 final class FencingFile: Sendable {
-    typealias Records = [UInt32: FencingMachine.Record]
+    typealias Memory = FencingMachine.Memory
 
     private struct Content: Codable {
         var legacy: [Entry]
         var totem: [Entry]
+        var unseen: [UInt32]?
     }
 
     private struct Entry: Codable {
@@ -23,7 +24,7 @@ final class FencingFile: Sendable {
 
     private let path: String
     private let logger: Logger
-    private let unwritten = Mutex<Records?>(nil)
+    private let unwritten = Mutex<Memory?>(nil)
     private let writing = Mutex(())
     private let latestFailure = Mutex<String?>(nil)
 
@@ -35,39 +36,43 @@ final class FencingFile: Sendable {
         self.logger = logger
     }
 
-    /// A damaged file must not keep the bridge down, which would cost a side its quorum.
-    func read() -> Records {
-        var records = Records()
+    /// Nil if the file is missing or damaged. That must not keep the bridge down, which would cost a side its quorum.
+    func read(mustExist: Bool = false) -> Memory? {
         do {
             let content = try JSON.read(Content.self, from: try SmallFile.read(path))
+            var memory = Memory(unseen: Set(content.unseen ?? []))
             for (side, entries) in [(SideID.legacy, content.legacy), (.totem, content.totem)] {
-                for entry in entries { records[entry.id] = FencingMachine.Record(side: side, standing: entry.standing) }
+                for entry in entries { memory.records[entry.id] = .init(side: side, standing: entry.standing) }
             }
+            return memory
         } catch {
             if (error as? SystemCallError)?.code != ENOENT {
                 logger.error("\(path) is unreadable or damaged: fence by hand any node that is down now")
+            } else if mustExist {
+                logger.error("\(path) of the previous bridge is missing: fence by hand any node that is down now")
             }
+            return nil
         }
-        return records
     }
 
     /// Writes in the background, because a slow disk must not stall the proxies.
-    func save(_ records: Records) {
-        unwritten.withLock { $0 = records }
+    func save(_ memory: Memory) {
+        unwritten.withLock { $0 = memory }
         if (try? BackgroundThread.start { [self] in flush() }) == nil { flush() }
     }
 
     /// Returns when the last records that were saved are on disk.
     func flush() {
         writing.withLock { _ in
-            guard let records = unwritten.withLock({ $0.take() }) else { return }
+            guard let memory = unwritten.withLock({ $0.take() }) else { return }
             func entries(_ side: SideID) -> [Entry] {
-                records.filter { $0.value.side == side }.sorted { $0.key < $1.key }.map {
+                memory.records.filter { $0.value.side == side }.sorted { $0.key < $1.key }.map {
                     Entry(id: $0.key, standing: $0.value.standing)
                 }
             }
             do {
-                let text = try JSON.line(Content(legacy: entries(.legacy), totem: entries(.totem)))
+                let unseen = memory.unseen.isEmpty ? nil : memory.unseen.sorted()
+                let text = try JSON.line(Content(legacy: entries(.legacy), totem: entries(.totem), unseen: unseen))
                 try SmallFile.replace(path, with: Array(text.utf8), isDurable: true)
                 latestFailure.withLock { $0 = nil }
             } catch {

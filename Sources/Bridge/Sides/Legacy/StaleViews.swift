@@ -79,6 +79,14 @@ struct StaleViews: Sendable {
     }
 }
 
+extension CmanTimers {
+    /// After this time, a kernel has dropped a silent node or, if it is cut off itself, all others. In a transition it
+    /// looks for no silent nodes. It waits at the barrier and then for its master, before it probes that.
+    package var longestStaleView: Interval {
+        max(deadNode + hello, transition * 2 + acknowledgementTimeout) + acknowledgementTimeout
+    }
+}
+
 extension LegacySide {
     /// Those of the proxies at `indices` whose join cannot crash a kernel. If there is none, asks the kernels for the
     /// HELLOs that may show otherwise.
@@ -95,11 +103,7 @@ extension LegacySide {
     }
 
     private func mayBeCounted(_ node: UInt32, at now: Instant) -> Bool {
-        // By then a kernel has dropped a silent node or, if it is cut off itself, all others. In a transition it looks
-        // for no silent nodes. It waits at the barrier and then for its master, before it probes that.
-        let timers = configuration.legacy.timers
-        let notice = max(timers.deadNode + timers.hello, timers.transition * 2 + timers.acknowledgementTimeout)
-        let horizon = now - (notice + timers.acknowledgementTimeout)
+        let horizon = now - configuration.legacy.timers.longestStaleView
         guard let seen = staleViews.lastSeen[node] ?? staleViews.firstSight, seen > horizon else { return false }
         return staleViews.kernels.contains { id, kernel in
             kernel.members?.contains(node) != false && staleViews.lastSeen[id, default: .zero] > horizon

@@ -47,8 +47,8 @@ package final class BridgeHost: SimulatedHost {
     package var keepsJournal = true
     /// The stored frames of the journal.
     package var journal: [UInt8] = []
-    /// What the next process finds in its fencing file.
-    package var fencingRecords: [UInt32: FencingMachine.Record] = [:]
+    /// What the next process finds in its fencing file, if it has one.
+    package var fencingMemory: FencingMachine.Memory?
 
     /// Unowned, because the network owns its hosts.
     private unowned let network: VirtualNetwork
@@ -91,7 +91,7 @@ package final class BridgeHost: SimulatedHost {
         let votes = Dictionary(uniqueKeysWithValues: configuration.nodes.map { ($0.id, $0.votes) })
         let fencing = FencingMachine(
             .init(votes: .init(configured: votes), methods: [:], delay: .zero),
-            records: fencingRecords
+            memory: fencingMemory
         )
         start(seed: seed, fencing: fencing, standby: nil, hostNode: nil)
     }
@@ -180,7 +180,7 @@ package final class BridgeHost: SimulatedHost {
         guard var machine = self.machine.take() else { return }
         body(&machine, network.now, &effects)
         for case .event(.note(let note)) in effects.effects { machine.record(note, at: network.now) }
-        fencingRecords = machine.fencing.records
+        fencingMemory = machine.fencing.memory
         if keepsResumeState, machine.isActive { storeResumeState(of: &machine.engine) }
         guard carryOut(by: machine.engine) else { return crash() }
         engineDeadline = machine.isActive ? ask(&machine.engine) { $0.nextDeadline } : nil

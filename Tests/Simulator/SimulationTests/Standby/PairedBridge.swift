@@ -20,7 +20,7 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
     private(set) var nextDeadline: Instant?
     private unowned let cluster: PairedCluster
     private var stored: (tenure: Tenure, hasRebooted: Bool)?
-    private var records: [UInt32: NodeRecord] = [:]
+    private var memory: FencingMachine.Memory?
     /// 0 while the process does not run.
     private var session: UInt64 = 0
     private var nextPing = Instant.zero
@@ -78,7 +78,7 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
         _ = store(standby.tenure)
         let fencing = FencingMachine(
             .init(votes: .init(configured: votes), methods: votes.mapValues { _ in 1 }, delay: delay),
-            records: records
+            memory: memory
         )
         cluster.network.bringUp(number)
         if standby.isActive { cluster.noteStart(of: self, "restarts") }
@@ -88,7 +88,7 @@ final class PairedBridge: SimulatedHost, BridgeStorage {
     }
 
     func kill(withHost: Bool) {
-        records = proxies.machine?.fencing.records ?? records
+        memory = proxies.machine?.fencing.memory ?? memory
         peerFenceResult = nil
         nodeFenceResult = nil
         session = 0
