@@ -279,9 +279,9 @@ extension Absence {
     {
         guard let witness = events.first(where: { $0.kind == .paused }) else {
             return fault(
-                [.daemonDied, .nodePaused, .plannedLeave, .oneWay],
+                [.daemonDied, .nodePaused, .plannedLeave, .oneWay, .nodeIsolated],
                 "\(name) fell silent",
-                "its own capture would not show a closed port",
+                "its own capture shows neither a closed port nor a pause",
                 .absence
             )
         }

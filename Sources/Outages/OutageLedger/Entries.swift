@@ -24,7 +24,7 @@ package struct NodeEvent {
         case recordingEnded = "recording-ended"
         /// It did not run, although it existed.
         case paused
-        /// Its own capture has no packet of it, and would not show a closed port.
+        /// Its own capture has no packet of it, and does not show why.
         case fellSilent = "fell-silent"
         case fenced
         case carrierLost = "carrier-lost"

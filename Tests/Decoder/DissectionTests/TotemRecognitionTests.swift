@@ -25,6 +25,14 @@ import WireFormat
         try TestSupport.datagrams(of: name).map { ($0.payload, $0.source, $0.destination) }
     }
 
+    @Test func ciphertextThatBeginsLikeAProbeIsNone() throws {
+        let noise = (0..<71).map { UInt8(truncatingIfNeeded: 0x4E + $0 * 149) }
+        let header: [UInt8] = [0x01, 0x83, 0x8E, 0x1B, 0x1C, 0x1B, 0x01, 0x3D, 0x47]
+        let ends = try #require(try Self.datagrams("openais/cman0-06267550e-join3.pcap").first)
+        let frames = try Self.decoded([header + noise, header + noise.map { _ in 0 }].map { ($0, ends.1, ends.2) })
+        #expect(frames.map { $0.message == "pmtud" } == [false, true])
+    }
+
     /// The unencrypted 2005 layout that was used a few weeks later: the same messages without their envelopes.
     @Test func messagesOf2005WithoutSecurity() throws {
         var opener = SecurityOpener(keys: [])

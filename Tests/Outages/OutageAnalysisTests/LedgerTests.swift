@@ -155,6 +155,32 @@ import WireFormat
         #expect(analysis.report().findings.contains { $0.kind == "clock-step" } == form.hasPrefix("set"))
     }
 
+    /// Each host's capture is cut into eight files.
+    @Test(.slow, arguments: ["deaf-then-pause", "deaf-and-back"], Array(0..<18).sampled)
+    func aMissingFileAddsNoFault(_ name: String, _ choice: Int) throws {
+        let folder = try TemporaryFolder()
+        let files = try Self.captures(of: name).map { path in
+            try Self.rewrite(path, into: folder.path) { _, _, place in "\(Int(place * 8))" }
+        }
+        let missing = files[choice % 3][1 + choice / 3]
+        let report = try Self.analysis(files.joined().filter { $0 != missing }).report()
+        withExtendedLifetime(folder) {}
+        let truth = try #require(Self.truths[name])
+        let alarms = RebuiltOutageTests.alarms(report)
+        #expect(alarms.count <= truth.count, "\(alarms.map(\.summary))")
+        for alarm in alarms { #expect(truth.contains { alarm.candidates.contains($0.cause) }, "\(alarm.summary)") }
+        #expect(report.findings.contains { $0.kind == "recording-gap" })
+    }
+
+    @Test func aFirewallInBothDirectionsIsNotTakenForAPause() throws {
+        let report = try Self.analysis(["\(Self.folder)/firewalled.pcap.gz"]).report()
+        let alarm = try #require(RebuiltOutageTests.alarms(report).first)
+        #expect(alarm.candidates.contains("node-isolated"), "\(alarm.summary)")
+        #expect(!report.events.contains { $0.kind == "paused" })
+        // One of its encrypted packets begins like a plain probe of knet.
+        #expect(report.nodes.allSatisfy { $0.node != 36379 })
+    }
+
     @Test func aPeriodCutsTheCaptures() throws {
         let paths = try Self.captures(of: "power-then-cable")
         let until = try #require(LogReader.time("2027-01-05 14:58:25"))

@@ -120,7 +120,8 @@ enum TotemForm {
                 && (bytes[8] != 0 || bytes[12] > 1
                     || Corosync3.byteOrder(of: UnsafeRawBufferPointer(rebasing: bytes[14...])) != nil)
         case .ping, .pong: bytes.count == 26 && bytes[25] <= 1
-        case .pmtud: bytes.count >= 9 && bytes[6] < 8
+        // Its header alone fits one encrypted packet in two million, but a probe is filled with zeros.
+        case .pmtud: bytes.count >= 9 && bytes[6] < 8 && bytes[9...].prefix(4).allSatisfy { $0 == 0 }
         case .pmtudReply: bytes.count == 9
         case nil: false
         }

@@ -8,7 +8,7 @@ extension AnalysisReport {
     /// Without `listsAllLines`, the text has at most `lineLimit` log lines, from `margin` seconds around each incident.
     private static let lineLimit = 200
     private static let margin = 30.0
-    private static let fileLimit = 8
+    private static let hostLimit = 8
 
     /// Appends the text report. The facts come first, and then the worst finding with its lines, and the end
     /// states. The other findings, the log lines, the tables and the remarks on reading the logs follow.
@@ -137,16 +137,21 @@ extension AnalysisReport {
     var origin: [String] {
         let span = "in \(Wording.decimal(duration, digits: 3)) s from \(localStart ?? start)"
         var lines = files.isEmpty ? [] : [(["\(packets) packets \(span)"] + dialects).joined(separator: ", ")]
-        for place in vantage.prefix(Self.fileLimit) {
-            let host = place.node.map { "node \(label($0))" } ?? place.addresses.joined(separator: ", ")
-            if place.kind == "node" {
-                lines.append(
-                    "\(Wording.text(Array(place.file.utf8))) was recorded on \(host), "
-                        + "and shows only that host's traffic"
-                )
-            }
+        let hosts = vantage.filter { $0.kind == "node" }.runs { run, next in
+            (run[0].node, run[0].addresses) == (next.node, next.addresses)
         }
-        if vantage.count > Self.fileLimit { lines.append("and \(vantage.count - Self.fileLimit) more files") }
+        for own in hosts.prefix(Self.hostLimit) {
+            let host = own[0].node.map { "node \(label($0))" } ?? own[0].addresses.joined(separator: ", ")
+            let file = Wording.text(Array(own[0].file.utf8))
+            lines.append(
+                own.count == 1
+                    ? "\(file) was recorded on \(host), and shows only that host's traffic"
+                    : "\(own.count) files from \(file) on were recorded on \(host), and show only that host's traffic"
+            )
+        }
+        if hosts.count > Self.hostLimit {
+            lines.append("and the files of \(hosts.count - Self.hostLimit) more hosts")
+        }
         lines += skipped
         if let guessedNodes {
             let ids = Phrase.list(guessedNodes.map(\.description))

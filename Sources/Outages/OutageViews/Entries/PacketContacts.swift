@@ -207,7 +207,8 @@ package struct PacketContacts {
     private func pings(on route: TrafficWatch.Route, _ counts: LinkWatch.Counts) -> [Contact] {
         let (asker, target, link) = (roster[route.source], roster[route.destination], roster.link(of: route.source))
         var contacts: [Contact] = []
-        func add(_ state: Contact.State, by counts: LinkWatch.Counts) {
+        func add(_ state: Contact.State, by counts: LinkWatch.Counts, in view: HostView?) {
+            let holes = view?.holes ?? []
             for (pings, answer) in counts.silences
             where Self.isFailure(pings) && (counts.number != nil || answer == nil || views.hasRhythm(pings)) {
                 // knet sends data only over links that are up. So these unreadable packets were taken for pings wrongly.
@@ -222,21 +223,23 @@ package struct PacketContacts {
                 )
                 if answer != nil, pings.duration < views.longestPause, !refusals.isEmpty { continue }
                 let hadWorked = counts.firstPong.map { $0.time < pings.first.time } ?? false
-                contacts.append(
-                    Contact(
-                        state,
-                        from: asker,
-                        to: target,
-                        link: link,
-                        since: Sighting(pings.first),
-                        until: (state == .ignored ? pings.last : answer ?? pings.last).time,
-                        lastWorked: hadWorked ? pings.first.time - views.pulse : nil,
-                        isOpen: answer == nil
-                    )
+                let failure = Contact(
+                    state,
+                    from: asker,
+                    to: target,
+                    link: link,
+                    since: Sighting(pings.first),
+                    until: (state == .ignored ? pings.last : answer ?? pings.last).time,
+                    lastWorked: hadWorked ? pings.first.time - views.pulse : nil,
+                    isOpen: answer == nil
                 )
+                // The answers may be in a file that is missing. After it, only further pings show a failure.
+                contacts += failure.outside(holes).filter {
+                    $0.since.time == pings.first.time || pings.last.time - $0.since.time >= Self.silence
+                }
             }
         }
-        add(.unanswered, by: counts)
+        add(.unanswered, by: counts, in: views.all.first { $0.input == counts.input })
         // Only the target's own capture shows that it has left a ping unanswered.
         for view in views.all where view.host == target {
             let own = [nil, route.destination].lazy.compactMap {
@@ -244,7 +247,7 @@ package struct PacketContacts {
                     LinkWatch.Link(input: view.input, from: route.source, to: route.destination, viewer: $0)
                 ]
             }
-            if let counts = own.first { add(.ignored, by: counts) }
+            if let counts = own.first { add(.ignored, by: counts, in: view) }
         }
         // Unreadable pings that happen to cross look like a ping and its answer.
         for answers in counts.answers.all.joined(within: 2 * views.pulse)

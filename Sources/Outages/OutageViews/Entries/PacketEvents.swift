@@ -33,7 +33,8 @@ struct PacketEvents {
             let attempts = Spells(merging: [sent, Spells(unsent, pause: HostTime.icmpSilence)])
             draft.activity[host, default: []] += sent.all
             let own = failures.filter { $0.pair.has(host) }
-            var events = silences(of: host, sent) + pauses(of: host) + ownSilences(of: host, attempts)
+            let pauses = pauses(of: host)
+            var events = silences(of: host, sent) + pauses + ownSilences(of: host, attempts, beside: pauses)
             // A ring also forms without a node that had stopped answering before.
             events.removeAll { event in
                 event.kind == .left
@@ -277,7 +278,7 @@ struct PacketEvents {
     // MARK: Pauses
 
     /// The host's own capture shows that it sends nothing, although it is asked.
-    private func ownSilences(of host: Host, _ attempts: Spells) -> [NodeEvent] {
+    private func ownSilences(of host: Host, _ attempts: Spells, beside pauses: [NodeEvent]) -> [NodeEvent] {
         let refusals = views.errors(.portUnreachable, about: host)
         return views.all.filter { $0.host == host }.flatMap { view -> [NodeEvent] in
             let peers = view.hosts.subtracting([host])
@@ -316,7 +317,11 @@ struct PacketEvents {
                 let text =
                     "\(wording.host(host)), where this was recorded, sent nothing for \(Wording.duration(gap.duration)), "
                     + "while packets for it arrived" + (wouldRefuse ? " and its port stayed open" : "")
-                return NodeEvent(wouldRefuse ? .paused : .fellSilent, of: host, Sighting(before), text)
+                // A firewall that drops both directions looks the same, but leaves no queue of pings to answer.
+                let lacksQueue =
+                    views.transport == .knet && !gap.isOpen
+                    && !pauses.contains { $0.kind == .paused && $0.time < until && $0.until ?? .max > from }
+                return NodeEvent(wouldRefuse && !lacksQueue ? .paused : .fellSilent, of: host, Sighting(before), text)
                     .after(from, until: gap.isOpen ? nil : until)
             }
         }

@@ -89,6 +89,11 @@ struct HostView {
         )
     }
 
+    /// The times between two of its files, if one is missing there.
+    var holes: [(from: Int64, until: Int64)] {
+        zip(coverage, coverage.dropFirst()).map { ($0.last.time, $1.first.time) }.filter { seams.contains($0.0) }
+    }
+
     func covers(_ from: Int64, _ until: Int64) -> Bool {
         coverage.overlapping(from, until).contains { $0.first.time <= from && $0.last.time >= until }
     }

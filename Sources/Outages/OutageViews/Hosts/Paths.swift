@@ -61,6 +61,7 @@ extension CaptureAnalysis {
         linkViews(roster).compactMapValues { view in
             guard var counts = links.links[view] else { return nil }
             counts.isRoundTrip = roster.showsRoundTrip(view)
+            counts.input = view.input
             return counts
         }
     }

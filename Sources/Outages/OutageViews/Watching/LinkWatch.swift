@@ -22,6 +22,8 @@ package struct LinkWatch {
         package var number: UInt8?
         /// False if they were recorded at the host that answers, so that the times are only its own.
         package var isRoundTrip = true
+        /// The capture that has them, once one has been chosen.
+        var input: Int?
         package var pings = 0
         package var pongs = 0
         /// From ping to pong where they were recorded, in nanoseconds.
