@@ -3,7 +3,7 @@ import CBuild
 /// The output of `ringbridge --version`.
 enum Version {
     /// The latest release. scripts/version reads this line.
-    static let number = "1.1.0"
+    static let number = "1.2.0"
 
     /// The number and the commit, as in `1.1.0 (1a2b3c4d5e6f)`; `+` after the commit marks uncommitted changes.
     ///
