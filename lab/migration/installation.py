@@ -58,6 +58,9 @@ def install(directory: Path, package: Path | None) -> Installation:
     # As Debian's alternatives would. Without `nic`, IPaddr2 fails with mawk.
     (directory / "services/usr/bin/awk").symlink_to("gawk")
     must("cc", "-O1", "-Wall", "-Werror", "-o", directory / "services/usr/bin/ledger", GUEST / "ledger.c")
+    # Before Python 2.6, only these tools can copy extended attributes.
+    for tool in ("getfattr", "setfattr"):
+        shutil.copy(Path("/usr/bin", tool), directory / "services/usr/bin")
     _write_layer(directory / systemd.ROOT, systemd.FILES)
     # The driver's layer has a stand-in under that name.
     (directory / systemd.ROOT / "usr/bin").mkdir()

@@ -169,6 +169,14 @@ import WireFormat
         let alarms = RebuiltOutageTests.alarms(report)
         #expect(alarms.count <= truth.count, "\(alarms.map(\.summary))")
         for alarm in alarms { #expect(truth.contains { alarm.candidates.contains($0.cause) }, "\(alarm.summary)") }
+    }
+
+    @Test func aGapInARotationIsNamed() throws {
+        let folder = try TemporaryFolder()
+        let path = try Self.captures(of: "deaf-then-pause")[1]
+        let files = try Self.rewrite(path, into: folder.path) { _, _, place in "\(Int(place * 8))" }
+        let report = try Self.analysis([files[0], files[7]]).report()
+        withExtendedLifetime(folder) {}
         #expect(report.findings.contains { $0.kind == "recording-gap" })
     }
 
