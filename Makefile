@@ -107,9 +107,11 @@ ifndef PREPARED
 endif
 
 ifneq ($(FULL),)
+# CI runs the long suites whole in another step.
+test: CHOSEN = $(filter-out $(if $(PREPARED),$(LONG_SUITES)),$(QUICK_SUITES))
 test: build-tests
 	$(if $(PART)$(SUITES),$(error FULL=1 builds all parts and suites; choose tests with TESTS=PATTERN))
-	$(RUN_TESTS) --filter '$(or $(TESTS),$(call tests_of,$(QUICK_SUITES)))' $(NEEDS_MATCH)
+	$(RUN_TESTS) --filter '$(or $(TESTS),$(call tests_of,$(CHOSEN)))' $(NEEDS_MATCH)
 else
 test: OF_PART = $(if $(PART),$(filter-out $(TIMED_SUITES),$(call suites_of,$(shell find Tests -ipath 'Tests/$(PART)/*' -prune))))
 test: CHOSEN = $(or $(call list,$(SUITES)),$(OF_PART),$(QUICK_SUITES))

@@ -56,7 +56,7 @@ import VirtualNetworking
         return lab
     }
 
-    @Test(arguments: Fault.allCases, (0..<4 as Range<UInt64>).sampled)
+    @Test(arguments: Fault.allCases.flatMap { fault in (0..<4 as Range<UInt64>).map { (fault, $0) } }.sampled)
     func aFasterReaderLosesNothing(fault: Fault, seed: UInt64) {
         var random = RandomSource(seed: seed)
         var period = random.interval(in: .milliseconds(10)...(.milliseconds(30)))

@@ -85,7 +85,10 @@ struct Corpus {
 
     private func write(_ bytes: [UInt8], _ target: String, _ name: String) throws {
         try FileManager.default.createDirectory(atPath: "\(folder)/\(target)", withIntermediateDirectories: true)
-        try Data(bytes).write(to: URL(fileURLWithPath: "\(folder)/\(target)/\(name)"))
+        // Foundation would flush each of these files to the disk, which takes minutes in all.
+        guard let file = fopen("\(folder)/\(target)/\(name)", "w") else { throw CocoaError(.fileWriteUnknown) }
+        let written = fwrite(bytes, 1, bytes.count, file)
+        guard fclose(file) == 0, written == bytes.count else { throw CocoaError(.fileWriteUnknown) }
     }
 
     private func fileName(_ path: String) -> String { path.replacingOccurrences(of: "/", with: "-") }
