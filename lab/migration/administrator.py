@@ -84,8 +84,10 @@ class Administrator:
             options += [f"--new-address={shape.name(node)}={shape.address(node)}/24" for node in shape.members]
         if site.case.has_second_link:
             options.append(f"--converted={self._convert_with_second_link()}")
-        if site.case.is_bridged:
-            options.append("--allow-quorum-overlap")
+        # The plan may be that of an earlier release, which does not ask.
+        overlap = "--allow-quorum-overlap"
+        if site.case.is_bridged and overlap in site.shell(site.workstation, "ringbridge upgrade plan --help").text:
+            options.append(overlap)
         if site.case.has_bridge_host:
             options.append("--bridge-host=root@bridge")
         elif site.case.is_bridged:

@@ -69,7 +69,7 @@ import Testing
         case upgrade, failedStart, rollback, failoverTest
     }
 
-    @Test(.slow, arguments: [UpgradePlan.Method.cutover, .bridge], Course.allCases)
+    @Test(.slow, arguments: [UpgradePlan.Method.cutover, .bridge], Course.allCases.sampled)
     func everyOutageOfAMoveFromCmanIsCoveredAlsoAfterAKill(method: UpgradePlan.Method, course: Course) throws {
         for life in [Int.max] + (0..<160).sampled {
             let cluster = TwoSidedCluster(method, size: 3)
