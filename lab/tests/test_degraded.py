@@ -129,6 +129,12 @@ class LawTests(unittest.TestCase):
                 report = laws.analyze(*view.write(laws.OUTAGES / "links" / name, Path(scratch)))
                 self.assertEqual(list(grades.mistakes(report, fault)), [])
 
+    def test_a_capture_of_another_network_continues_no_file(self) -> None:
+        """Its clock puts it just after the other one, and it has no datagram."""
+        seeds = ("--seeds", "2439891..2439891")
+        answer = run([sys.executable, "-m", "lab.degraded", *seeds, "Tests/Captures/bridge/rollback.pcap.gz"])
+        self.assertEqual(answer.code, 0, answer.text + answer.errors)
+
     def test_the_program_keeps_the_laws(self) -> None:
         sample = os.environ.get("RINGBRIDGE_SAMPLE", "")
         for seed in LAW_SEEDS if sample == "all" else [LAW_SEEDS[int(sample or 0) % len(LAW_SEEDS)]]:

@@ -65,6 +65,7 @@ package struct CaptureFiles {
         var first: Int64
         /// The addresses that may be those of the recorder: one for a host, two for a pair, and any for a switch.
         var recorders: Set<IPAddress>
+        var senders: Set<IPAddress>
         /// Digests of the ends of its datagrams.
         var endings: Set<Int>
 
@@ -82,14 +83,16 @@ package struct CaptureFiles {
     private static let overlap = 50 * Span.millisecond
 
     /// A file continues one that ended before it began, if the same host recorded both. Where that is not known, it
-    /// has to follow at once. Among several, the most similar name decides.
+    /// has to follow at once, and to have a sender in common. Among several, the most similar name decides.
     private static func groups(of paths: [String]) -> [[Int]] {
         let heads = paths.map(head)
         var ends: [Int: Int64] = [:]
         func continues(_ earlier: Int, with head: Head) -> Bool {
             guard let before = heads[earlier], !before.repeats(head) else { return false }
             let areKnown = before.recorders.count == 1 && head.recorders.count == 1
-            guard !areKnown || before.recorders == head.recorders else { return false }
+            guard areKnown ? before.recorders == head.recorders : !before.senders.isDisjoint(with: head.senders) else {
+                return false
+            }
             let end = ends[earlier] ?? lastTime(in: paths[earlier])
             ends[earlier] = end
             return head.first >= end - overlap && head.first > before.first
@@ -117,6 +120,7 @@ package struct CaptureFiles {
         var decapsulator = Decapsulator()
         var first: Int64?
         var endings: Set<Int> = []
+        var senders: Set<IPAddress> = []
         var (sent, parts): ([IPAddress: Int], [IPAddress: Int]) = ([:], [:])
         while let packet = try? reader.next(), packet.frame <= sample {
             first = first ?? Moment(time: packet.time).time
@@ -124,6 +128,7 @@ package struct CaptureFiles {
             guard content.kind == .datagram, let source = content.source, let destination = content.destination,
                 !source.isLoopback
             else { continue }
+            senders.insert(source)
             var hasher = Hasher()
             hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: packet.bytes.suffix(min(64, content.length))))
             endings.insert(hasher.finalize())
@@ -137,9 +142,8 @@ package struct CaptureFiles {
         let most = counts.values.max() ?? 0
         // Of a host's links, the lowest address stands for all.
         let own = sent.filter { $0.value * 20 >= most }.keys.min().map { Set([$0]) }
-        return first.map {
-            Head(first: $0, recorders: own ?? Set(counts.filter { $0.value * 10 >= most * 9 }.keys), endings: endings)
-        }
+        let recorders = own ?? Set(counts.filter { $0.value * 10 >= most * 9 }.keys)
+        return first.map { Head(first: $0, recorders: recorders, senders: senders, endings: endings) }
     }
 
     private static func lastTime(in path: String) -> Int64 {
