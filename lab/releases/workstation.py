@@ -31,7 +31,7 @@ UNKNOWN_HOOKS = {
 """Under a release that did not know one of these names, a site may have used it for any other script."""
 HOOK_FAILURE = 7
 SSH_FAILURE = 255
-LONGEST = 120
+LONGEST = 600
 """After so many seconds a command counts as hung."""
 
 
