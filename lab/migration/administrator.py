@@ -86,7 +86,8 @@ class Administrator:
             options.append(f"--converted={self._convert_with_second_link()}")
         # The plan may be that of an earlier release, which does not ask.
         overlap = "--allow-quorum-overlap"
-        if site.case.is_bridged and overlap in site.shell(site.workstation, "ringbridge upgrade plan --help").text:
+        usage = site.workstation.host.run("sh", "-c", "ringbridge upgrade plan --help", timeout=PATIENT).text
+        if site.case.is_bridged and overlap in usage:
             options.append(overlap)
         if site.case.has_bridge_host:
             options.append("--bridge-host=root@bridge")
