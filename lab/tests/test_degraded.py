@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from lab.degraded import grades, judge, laws, views
+from lab.degraded import frames, grades, judge, laws, views
 from lab.degraded.faults import MEASURED, OTHERS, Fault
 from lab.degraded.grades import Grade
 from lab.harness import run
@@ -128,6 +128,23 @@ class LawTests(unittest.TestCase):
             with self.subTest(fault=name, view=str(view)), tempfile.TemporaryDirectory() as scratch:
                 report = laws.analyze(*view.write(laws.OUTAGES / "links" / name, Path(scratch)))
                 self.assertEqual(list(grades.mistakes(report, fault)), [])
+
+    def test_a_missing_file_is_named_and_leaves_no_sound_ring(self) -> None:
+        """Each capture of a sound ring is cut into six files of about 8 s."""
+        recording = laws.OUTAGES / "links/sound"
+        with tempfile.TemporaryDirectory() as scratch:
+            files = []
+            for capture in sorted(recording.glob("*.pcap.gz")):
+                whole = frames.read(capture)
+                for part in range(6):
+                    files.append(Path(scratch, f"{capture.stem}{part}"))
+                    frames.write(files[-1], whole[len(whole) * part // 6 : len(whole) * (part + 1) // 6], 0, 0)
+            for missing in (None, *files[1:5], *files[7:11], *files[13:17]):
+                with self.subTest(missing=missing):
+                    given = [str(file) for file in files if file != missing]
+                    report = laws.analyze("--key", str(recording / "authkey"), *given)
+                    self.assertEqual(report["end"]["is_ring_sound"], missing is None)
+                    self.assertEqual([each["kind"] for each in report["findings"]], ["recording-gap"] * bool(missing))
 
     def test_a_capture_of_another_network_continues_no_file(self) -> None:
         """Its clock puts it just after the other one, and it has no datagram."""

@@ -13,6 +13,7 @@ struct Diagnosis {
     let roster: Roster
     let wording: Wording
     let ledger: Ledger
+    let transits: [Transit]
     /// Whether each host had quorum in the end, where that could be worked out.
     let quorumVerdicts: [Host: Bool]
     let resources: ResourceHistory
@@ -26,6 +27,7 @@ struct Diagnosis {
         roster = Roster(analysis)
         wording = Wording(analysis, roster)
         ledger = Ledger(analysis, roster, wording)
+        transits = analysis.transits(roster, leavingOut: Array(ledger.sight.holes.keys))
         bridge = analysis.bridge.map { [wording] in
             BridgeFindings(
                 history: BridgeHistory($0),
@@ -52,8 +54,8 @@ struct Diagnosis {
         OutcomeFindings(outcome: outcome, events: events, roster: roster, wording: wording).complete(&found)
         let versions = analysis.log.versionChanges(roster, wording)
         for index in found.indices { found[index].addVersions(versions, roster) }
-        incidents =
-            Incident.folded(found) + RecordingFindings(analysis: analysis, roster: roster, wording: wording).findings()
+        let recording = RecordingFindings(analysis: analysis, roster: roster, wording: wording, sight: ledger.sight)
+        incidents = Incident.folded(found) + recording.findings()
         incidents += bridge?.remarks() ?? []
         func order(_ one: Incident) -> (Finding.Severity, Int, Int, Int64, String) {
             (one.severity, one.rank, one.isIndirect ? 1 : 0, one.time, one.finding.summary)

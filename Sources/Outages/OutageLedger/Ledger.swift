@@ -46,6 +46,8 @@ package struct Ledger {
         package var fenceWitnesses: Set<Host> = []
         /// Whether the packets have the messages of Pacemaker, if it runs.
         package var capturesFences = false
+        /// By capture, the last packet before each gap between two of its files, and the first after it.
+        package var holes: [Int: [(from: Moment, until: Moment)]] = [:]
 
         package func showsFence(of host: Host) -> Bool { capturesFences || fenceWitnesses.contains { $0 != host } }
     }

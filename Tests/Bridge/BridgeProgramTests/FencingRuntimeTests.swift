@@ -82,6 +82,10 @@ import UpgradeModel
         #expect(next.unseen == [2])
         next.adopt(nil)
         #expect(next.unseen == [1, 2, 3])
+        var briefing = Briefing(nodes: first.records, configVersion: 1, ringSequences: [:], isHealthy: true)
+        briefing.unseen = [2]
+        next.adopt(briefing)
+        #expect(next.unseen == [2])
     }
 
     @Test func aFailedWriteIsKnownUntilOneSucceeds() throws {

@@ -175,7 +175,7 @@ import WireFormat
         let folder = try TemporaryFolder()
         let path = try Self.captures(of: "deaf-then-pause")[1]
         let files = try Self.rewrite(path, into: folder.path) { _, _, place in "\(Int(place * 8))" }
-        let report = try Self.analysis([files[0], files[7]]).report()
+        let report = try Self.analysis(files.filter { $0 != files[3] }).report()
         withExtendedLifetime(folder) {}
         #expect(report.findings.contains { $0.kind == "recording-gap" })
     }

@@ -124,7 +124,7 @@ import WireFormat
             dissector.dissect(packet, into: dissection)
             analysis.process(dissection)
         }
-        let losses = analysis.transits(Roster(analysis))
+        let losses = analysis.transits(Roster(analysis), leavingOut: [])
         #expect(losses.map(\.route.source) == [Self.hosts.0, Self.hosts.1])
         #expect(losses.map(\.lost) == [10, 0])
         let delays = try #require(losses[0].delays)

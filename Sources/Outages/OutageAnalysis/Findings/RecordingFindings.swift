@@ -10,6 +10,7 @@ struct RecordingFindings {
     let analysis: CaptureAnalysis
     let roster: Roster
     let wording: Wording
+    let sight: Ledger.Sight
 
     static let remarksKind = "logs"
     private static let linkTypes: [Int32: String] = [239: "NFLOG", 242: "IPoIB"]
@@ -113,14 +114,12 @@ struct RecordingFindings {
                     "\(file) has no packet for \(Wording.duration(hole.duration)): its clock was set, or nothing was recorded"
                 note("recording-gap", summary, frame: hole.from.frame, "nothing")
             }
-            let seams = input < analysis.seams.count ? analysis.seams[input] : []
-            let missing = holes.filter { seams.contains($0.from.time) }
-            if let hole = missing.first {
+            if let missing = sight.holes[input], let hole = missing.first {
                 note(
                     "recording-gap",
                     "the files that begin with \(file) have a gap, so one may be missing",
                     details: missing.prefix(Incident.listLimit).map {
-                        "no packet for \(Wording.duration($0.duration)) from \(analysis.utc($0.from.time))"
+                        "no packet for \(Wording.duration($0.until.time - $0.from.time)) from \(analysis.utc($0.from.time))"
                     },
                     frame: hole.from.frame,
                     "pass all files of that host"

@@ -162,7 +162,7 @@ struct SymptomFindings {
             let text = "messages were retransmitted \(analysis.messages.retransmissions) times"
             result.append(Symptom(kind: "messages-lost", hosts: [], moment: first, text: text))
         }
-        for loss in analysis.transits(roster) where loss.isSignificant {
+        for loss in diagnosis.transits where loss.isSignificant {
             let since = loss.interim?.gaps.first ?? diagnosis.ledger.start
             result.append(Symptom(kind: "packets-lost", hosts: [], moment: since, text: loss.text))
         }

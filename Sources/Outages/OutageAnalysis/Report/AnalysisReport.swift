@@ -369,7 +369,7 @@ extension CaptureAnalysis {
                     leaves: counts.leaves
                 )
             },
-            places: transits(roster).map { transit in
+            places: diagnosis.transits.map { transit in
                 let pings = pings[transit.route].flatMap {
                     $0.isRoundTrip && $0.pongs > 0 && $0.number != nil ? $0 : nil
                 }

@@ -94,7 +94,7 @@ extension CaptureAnalysis {
 
     private func isRingSound(_ diagnosis: Diagnosis) -> Bool {
         let members = diagnosis.roster.members
-        let transits = transits(diagnosis.roster)
+        let transits = diagnosis.transits
         let receivers = Set(transits.filter { $0.delays != nil }.compactMap { diagnosis.roster.vantages[$0.to] })
         let hasStalled = !rotations.stalls.isEmpty || rotations.delays.all.contains(where: \.endedByResend)
         let periods = Dictionary(grouping: places.periods.indices) { diagnosis.roster.vantages[$0] }

@@ -32,6 +32,7 @@ extension Ledger {
             let views = HostViews(analysis, roster, wording, timeouts)
             draft.sight.isUnreadable = !views.isReadable
             draft.sight.showsICMP = views.all.contains(where: \.capture.isUnfiltered)
+            for view in views.all where !view.holes.isEmpty { draft.sight.holes[view.input] = view.holes }
             // The last node of a ring sends no messages.
             draft.sight.capturesFences = analysis.tokens.count > 0 && roster.members.count > 2
             // A proxy has the id of the node that it stands for, so the bridge has a model of its own.

@@ -208,7 +208,7 @@ package struct PacketContacts {
         let (asker, target, link) = (roster[route.source], roster[route.destination], roster.link(of: route.source))
         var contacts: [Contact] = []
         func add(_ state: Contact.State, by counts: LinkWatch.Counts, in view: HostView?) {
-            let holes = view?.holes ?? []
+            let holes = (view?.holes ?? []).map { (from: $0.from.time, until: $0.until.time) }
             for (pings, answer) in counts.silences
             where Self.isFailure(pings) && (counts.number != nil || answer == nil || views.hasRhythm(pings)) {
                 // knet sends data only over links that are up. So these unreadable packets were taken for pings wrongly.

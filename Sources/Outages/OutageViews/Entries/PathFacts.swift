@@ -30,7 +30,7 @@ struct PathFacts {
         let lasting = breaks.filter { $0.isOpen || $0.until - $0.since > max(Self.chanceBreak, 5 * views.pulse) }
         self.breaks = Dictionary(grouping: lasting, by: \.pair)
         closedPorts = views.members.flatMap { views.errors(.portUnreachable, about: $0) }.joined(within: 0)
-        transits = views.analysis.transits(roster)
+        transits = views.analysis.transits(roster, leavingOut: views.all.filter { !$0.holes.isEmpty }.map(\.input))
     }
 
     /// Whether the delays are as uniform as those of a network path. A starved process answers after any time up to the

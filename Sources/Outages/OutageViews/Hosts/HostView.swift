@@ -90,8 +90,8 @@ struct HostView {
     }
 
     /// The times between two of its files, if one is missing there.
-    var holes: [(from: Int64, until: Int64)] {
-        zip(coverage, coverage.dropFirst()).map { ($0.last.time, $1.first.time) }.filter { seams.contains($0.0) }
+    var holes: [(from: Moment, until: Moment)] {
+        zip(coverage, coverage.dropFirst()).map { ($0.last, $1.first) }.filter { seams.contains($0.0.time) }
     }
 
     func covers(_ from: Int64, _ until: Int64) -> Bool {

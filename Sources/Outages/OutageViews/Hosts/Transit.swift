@@ -45,14 +45,16 @@ extension CaptureAnalysis {
     /// A packet that is sent this close to the start or the end of a capture may be missing in it.
     private static let flightTime = 2 * Span.second
 
-    /// One for each direction of each link between the recording hosts, ordered by link and pair.
-    package func transits(_ roster: Roster) -> [Transit] {
+    /// One for each direction of each link between the recording hosts, ordered by link and pair. The captures
+    /// in `incomplete` are left out, because the packets of a missing file would count as lost.
+    package func transits(_ roster: Roster, leavingOut incomplete: [Int]) -> [Transit] {
         struct Key: Hashable {
             var from: Int
             var to: Int
             var route: TrafficWatch.Route
         }
-        let recorded = roster.wholeInputs.compactMap { input in roster.vantages[input].map { (input, $0) } }
+        let whole = roster.wholeInputs.filter { !incomplete.contains($0) }
+        let recorded = whole.compactMap { input in roster.vantages[input].map { (input, $0) } }
         let inputsOfHost = Dictionary(grouping: recorded, by: \.1).mapValues { $0.map(\.0) }
         var addresses: [Int: Set<IPAddress>] = [:]
         for flow in places.flows.keys {
