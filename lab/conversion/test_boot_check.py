@@ -3,11 +3,14 @@
 It needs root, so `make test-conversion` runs it.
 """
 
+import contextlib
+import hmac
 import random
 import subprocess
+import sys
 import tempfile
 import unittest
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -19,6 +22,24 @@ SERVICES = ("service:db", "vm:db", "service:it's <é> $(x)")
 FIREWALL = """table inet lab { chain input { type filter hook input priority 0;
     ct state established,related accept; meta l4proto ipv6-icmp accept; reject; }; }"""
 NETWORKS = ("192.0.2.", "2001:db8::")
+EAVESDROPPER = """
+import socket, sys, time
+from pathlib import Path
+record = Path(sys.argv[2])
+if sys.argv[1] == "record":
+    wire = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(0x800))
+    print(flush=True)
+    while b" new " not in (packet := wire.recv(2000)):
+        pass
+    record.write_bytes(packet[28:])
+else:
+    sender = socket.socket(type=socket.SOCK_DGRAM)
+    sender.bind(("", 290))
+    print(flush=True)
+    while record.exists():
+        sender.sendto(record.read_bytes(), ("192.0.2.1", 291))
+        time.sleep(0.05)
+"""
 SILENCE = 1
 """The patience of a node that nobody answers. The others wait for as long as a busy machine needs."""
 
@@ -35,10 +56,20 @@ class Node:
         assert self.holder.stdout
         self.holder.stdout.readline()
 
-    def run(self, *words: str, check: bool = True) -> subprocess.CompletedProcess[str]:
+    def entering(self) -> list[str]:
         spaces = f"/proc/{self.holder.pid}/ns"
-        enter = ["nsenter", f"--net={spaces}/net", f"--uts={spaces}/uts", f"--pid={spaces}/pid_for_children"]
-        return subprocess.run([*enter, *words], capture_output=True, text=True, check=check)
+        return ["nsenter", f"--net={spaces}/net", f"--uts={spaces}/uts", f"--pid={spaces}/pid_for_children"]
+
+    def run(self, *words: str, check: bool = True) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([*self.entering(), *words], capture_output=True, text=True, check=check)
+
+    @contextlib.contextmanager
+    def eavesdropping(self, action: str, record: Path) -> Iterator[None]:
+        command = [*self.entering(), sys.executable, "-c", EAVESDROPPER, action, str(record)]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
+            assert process.stdout
+            self.test.assertEqual(process.stdout.readline(), b"\n")
+            yield
 
     def configure(
         self, side: str, version: int = 0, given: Collection[str] = (), plan: str = "01", can_return: bool = True
@@ -128,6 +159,24 @@ class BootCheckTests(WithPython3):
         self.assertEqual(self.old.boot(), set(SERVICES))
         self.assertEqual(self.old.conf.read_bytes(), whole)
 
+    def test_a_recorded_answer_releases_no_node_and_does_not_show_the_secret(self) -> None:
+        secret, record = "5ec2e7" * 6, self.old.root / "record"
+        self.old.configure("old", plan=secret)
+        self.new.configure("new", 7, plan=secret)
+        self.new.check("detach")
+        with self.old.eavesdropping("record", record):
+            self.assertEqual(self.old.check("hear").returncode, 0)
+        recorded = record.read_text()
+        (self.new.root / "boot-check.conf").unlink()
+        self.new.run("flock", str(self.new.root / "boot-check.lock"), "true")
+        self.old.write_conf(8)
+        with self.new.eavesdropping("replay", record):
+            try:
+                self.assertEqual(self.old.boot(2 * SILENCE), set())
+            finally:
+                record.unlink()
+        self.assertNotIn(secret, recorded)
+
     def test_a_firewall_that_passes_no_replies_is_noticed(self) -> None:
         self.new.configure("new", 7)
         self.new.check("detach")
@@ -176,23 +225,23 @@ class BootCheckTests(WithPython3):
             self.new.write_cib("Started", nodes)
             self.assertEqual(self.new.check("admit", SILENCE).returncode, status, (nodes, can_return))
 
-    def test_a_damaged_view_is_none_or_has_only_planned_services(self) -> None:
-        sound = b"01 new 6e32 9 101"
-        datagrams = []
+    def test_only_an_unchanged_answer_to_the_own_challenge_is_a_view(self) -> None:
+        def signed(text: bytes, key: bytes = b"01") -> bytes:
+            return hmac.new(key, text, "sha1").hexdigest().encode() + b" " + text
+
+        sound = signed(b"c4 new 6e32 9 101")
+        datagrams = [sound, signed(b"c5 new 6e32 9 101"), signed(b"c4 new 6e32 9 101", b"02"), signed(b"c4")]
+        datagrams.append(signed(b"c4 new 6e32 9 1011"))
         for seed in range(2000):
             chance, damaged = random.Random(seed), bytearray(sound)
             start = chance.randrange(len(sound))
             damaged[start : start + chance.randrange(3)] = chance.choices(b"01 9\n\0\xff", k=chance.randrange(3))
-            datagrams.append(damaged.hex())
+            datagrams.append(bytes(damaged))
         preparation = "class Planned:\n    plan, services = '01', ['a', 'b', 'c']"
-        views = "[list(view.services) for view in read_view(Planned, binascii.a2b_hex(each)).values()]"
-        found = self.evaluate(SCRIPT, f"[{views} for each in {datagrams}]", preparation)
-        for digits, read in zip(datagrams, found, strict=True):
-            words = bytes.fromhex(digits).split()
-            for services in read:
-                self.assertEqual(words[:2], [b"01", b"new"], words)
-                self.assertEqual(set(services), {"abc"[place] for place in range(3) if words[-1][place] == ord("1")})
-        self.assertTrue(any(found) and not all(found))
+        views = "[list(view.services) for view in read_view(Planned, 'c4', binascii.a2b_hex(each)).values()]"
+        found = self.evaluate(SCRIPT, f"[{views} for each in {[each.hex() for each in datagrams]}]", preparation)
+        for datagram, read in zip(datagrams, found, strict=True):
+            self.assertEqual([sorted(each) for each in read], [["a", "c"]] * (datagram == sound), datagram)
 
 
 class OldBootCheckTests(WithPython2, BootCheckTests):

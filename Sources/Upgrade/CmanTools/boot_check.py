@@ -1,17 +1,19 @@
 """Keeps a node that has missed a handover from starting a service of the other side. It runs on Python 2.3.
 
-    announce    sends this node's view to all nodes, for as long as it has settings
+    announce    answers each node's challenge with this node's view, for as long as it has settings
     detach      the same in the background
     hear        fails unless the other side answers
     start       on an old system, before cman: removes the services that Pacemaker has from cluster.conf, and detaches
     admit       on a new system, before Pacemaker: fails if rgmanager has a service that this node's CIB enables
 
 A view has a version of cluster.conf, and says which services the sender's side has in it. The higher version is right.
+It counts only with the challenge of the node that has asked, and with a signature whose key is the plan's id.
 `BootCheck` writes the settings.
 """
 
 import binascii
 import fcntl
+import hmac
 import os
 import re
 import select
@@ -22,6 +24,11 @@ import syslog
 import time
 from xml.dom import minidom
 
+MYPY = False
+if MYPY:
+    from typing import Callable  # noqa: F401
+
+SHA1 = sys.version_info < (2, 5) and __import__("sha") or __import__("hashlib").sha1
 DIRECTORY = "/var/lib/ringbridge-upgrade"
 SETTINGS = DIRECTORY + "/boot-check.conf"
 CLUSTER_CONF = "/etc/cluster/cluster.conf"
@@ -36,10 +43,10 @@ PERIOD = 0.5
 PATIENCE = 45
 PATIENCE_OF_LONE_OLD_NODE = 180
 PATIENCE_OF_TEST = 10
-# A firewall forgets an unanswered datagram after 30 s.
-KNOCK_PERIOD = 5
+DATAGRAMS_PER_PERIOD = 1000
 # linux/in6.h
 IPV6_ONLY = (41, 26)
+CHALLENGE = re.compile(r"[0-9a-f]{32}$")
 VIEW = re.compile(r"([0-9a-f]*) (old|new) ([0-9a-f]*) (\d{1,10}) ([01]*)$")
 REMEDY = "run `ringbridge upgrade status` on the workstation"
 
@@ -132,78 +139,115 @@ def family_of(address):
     return ":" in address and socket.AF_INET6 or socket.AF_INET
 
 
-def send(settings, view):
-    # type: (Settings, View) -> None
-    marks = "".join([name in view.services and "1" or "0" for name in settings.services])
-    datagram = ("%s %s %s %d %s" % (settings.plan, view.side, own_name(), view.version, marks)).encode("ascii")
-    for address in settings.addresses:
-        # With one socket for all, what waits for the dead nodes could fill its buffer.
+def signed(settings, text):
+    # type: (Settings, str) -> bytes
+    data = text.encode("latin-1")
+    return (hmac.new(settings.plan.encode("ascii"), data, SHA1).hexdigest() + " ").encode("ascii") + data
+
+
+def verified(settings, datagram):
+    # type: (Settings, bytes) -> str
+    """The text of a datagram that a node of this plan has signed, or else nothing."""
+    text = datagram.decode("latin-1").split(" ", 1)[-1]
+    return signed(settings, text) == datagram and text or ""
+
+
+def exchange(addresses, own_port, peer_port, greeting, respond):
+    # type: (list[str], int, int, bytes, Callable[[bytes], bytes | None]) -> list[str]
+    """Greets every address, and then responds to datagrams for one period. Returns the causes of a deaf port.
+
+    After the greeting, this node's firewall takes the peers' datagrams for replies, and so needs no rule.
+    """
+    # With the same sockets in each period, what waits for the dead nodes could fill their buffers.
+    endpoints, faults = {}, []
+    for family in dict.fromkeys([family_of(address) for address in addresses]):
         try:
-            sender = bound(family_of(address), SENDER_PORT)
-            try:
-                sender.sendto(datagram, (address, LISTENER_PORT))
-            finally:
-                sender.close()
+            endpoints[family] = bound(family, own_port)
         except socket.error:
-            continue
+            faults.append("cannot listen on UDP port %d: %s" % (own_port, sys.exc_info()[1]))
+    try:
+        for address in addresses:
+            try:
+                endpoints[family_of(address)].sendto(greeting, (address, peer_port))
+            except (KeyError, socket.error):
+                continue
+        deadline = now() + PERIOD
+        for _ in range(DATAGRAMS_PER_PERIOD):
+            ready = select.select(list(endpoints.values()), [], [], max(0, min(PERIOD, deadline - now())))[0]
+            if not ready:
+                break
+            for endpoint in ready:
+                try:
+                    datagram, source = endpoint.recvfrom(1 << 16)
+                    response = source[1] == peer_port and respond(datagram)
+                    if response:
+                        endpoint.sendto(response, source)
+                except socket.error:
+                    continue
+    finally:
+        for endpoint in endpoints.values():
+            endpoint.close()
+    return faults
 
 
-def read_view(settings, datagram):
-    # type: (Settings, bytes) -> dict[str, View]
-    """By its sender; empty for anything but a view of this plan."""
-    match = VIEW.match(datagram.decode("latin-1"))
-    if not match or match.group(1) != settings.plan or len(match.group(5)) != len(settings.services):
+def now():
+    # type: () -> float
+    """The clock may be set at any time during a boot, and this one is not."""
+    return os.times()[4]
+
+
+def answer(datagram):
+    # type: (bytes) -> bytes | None
+    """This node's view, from files that are read only after the challenge has arrived."""
+    settings = Settings()
+    challenge = verified(settings, datagram)
+    if not CHALLENGE.match(challenge):
+        return None
+    view = View("new", settings.version, settings.given)
+    if settings.side == "old":
+        own = ClusterConf(CLUSTER_CONF).view()
+        view = View("old", max(own.version, settings.version), list(own.services) + settings.given)
+    marks = "".join([name in view.services and "1" or "0" for name in settings.services])
+    return signed(settings, "%s %s %s %d %s" % (challenge, view.side, own_name(), view.version, marks))
+
+
+def read_view(settings, challenge, datagram):
+    # type: (Settings, str, bytes) -> dict[str, View]
+    """By its sender; empty for anything but an answer to `challenge` from a node of this plan."""
+    match = VIEW.match(verified(settings, datagram))
+    if not match or match.group(1) != challenge or len(match.group(5)) != len(settings.services):
         return {}
     services = [settings.services[index] for index, mark in enumerate(match.group(5)) if mark == "1"]
     return {match.group(3): View(match.group(2), int(match.group(4)), services)}
 
 
-def knock(listeners, addresses):
-    # type: (dict[int, socket.socket], list[str]) -> None
-    """This node's firewall then takes the views for replies, and so needs no rule."""
-    for address in addresses:
-        try:
-            listeners[family_of(address)].sendto("knock".encode("ascii"), (address, SENDER_PORT))
-        except (KeyError, socket.error):
-            continue
-
-
 def listen(settings, own, seconds):
     # type: (Settings, View, float) -> tuple[bool, list[View]]
     """Whether the other side has answered or is known not to exist, and its views."""
-    listeners = {}
-    for family in dict.fromkeys([family_of(address) for address in settings.addresses]):
-        try:
-            listeners[family] = bound(family, LISTENER_PORT)
-        except socket.error:
-            report("cannot listen on UDP port %d: %s" % (LISTENER_PORT, sys.exc_info()[1]))
+    source = open("/dev/urandom", "rb")
+    challenge = binascii.b2a_hex(source.read(16)).decode("ascii")
+    source.close()
     heard = {}  # type: dict[str, View]
-    # The clock may be set at any time during a boot, and this one is not.
-    now = knocked = os.times()[4]
-    deadline = now + seconds
+
+    def note(datagram):
+        # type: (bytes) -> None
+        heard.update(read_view(settings, challenge, datagram))
+
+    deadline = now() + seconds
     is_answered = False
-    while now < deadline:
-        if now >= knocked:
-            knock(listeners, settings.addresses)
-            knocked = now + KNOCK_PERIOD
-        for listener in select.select(list(listeners.values()), [], [], PERIOD)[0]:
-            try:
-                datagram, source = listener.recvfrom(1 << 16)
-            except socket.error:
-                continue
-            if source[1] == SENDER_PORT and len(heard) <= 2 * settings.nodes:
-                heard.update(read_view(settings, datagram))
+    faults = []
+    while now() < deadline:
+        faults = exchange(settings.addresses, LISTENER_PORT, SENDER_PORT, signed(settings, challenge), note)
         heard.pop(own_name(), None)
-        now = os.times()[4]
         if len(heard) >= settings.nodes - 1:
             is_answered = True
             break
         if not is_answered and [view for view in heard.values() if view.side != own.side]:
             # The first one may have missed a change itself.
             is_answered = True
-            deadline = min(deadline, now + 3 * PERIOD)
-    for listener in listeners.values():
-        listener.close()
+            deadline = min(deadline, now() + 3 * PERIOD)
+    for fault in faults:
+        report(fault)
     return is_answered, [view for view in heard.values() if view.side != own.side]
 
 
@@ -215,23 +259,12 @@ def announce():
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except EnvironmentError:
         return
-    known = None
     while os.path.exists(SETTINGS):
         try:
-            files = [path for path in [SETTINGS, CLUSTER_CONF] if os.path.exists(path)]
-            state = [(each.st_ino, each.st_size, each.st_mtime) for each in [os.stat(path) for path in files]]
-            if state != known:
-                settings = Settings()
-                view = View("new", settings.version, settings.given)
-                if settings.side == "old":
-                    own = ClusterConf(CLUSTER_CONF).view()
-                    view = View("old", max(own.version, settings.version), list(own.services) + settings.given)
-                known = state
-            send(settings, view)
+            exchange(Settings().addresses, SENDER_PORT, LISTENER_PORT, "knock".encode("ascii"), answer)
         except Exception:
             # ccsd rewrites its file in place. Silence is the safe answer until that can be read.
-            known = None
-        time.sleep(PERIOD)
+            time.sleep(PERIOD)
 
 
 def detach():
@@ -345,7 +378,7 @@ def hear():
     settings = Settings()
     if listen(settings, View(settings.side, 0, []), PATIENCE_OF_TEST)[1]:
         return 0
-    report("nothing arrives: let UDP pass from port %d to port %d between all nodes" % (SENDER_PORT, LISTENER_PORT))
+    report("nothing arrives: let UDP pass both ways between ports %d and %d" % (SENDER_PORT, LISTENER_PORT))
     return 1
 
 
