@@ -13,7 +13,7 @@ from lab.old_python import WithPython2, WithPython3
 
 SCRIPT = REPOSITORY / "Sources/Upgrade/UpgradeWorkstation/Systems/Scripts/postgres_indexes.py"
 PROGRAMS = Path("/usr/lib/postgresql/15/bin")
-LIBC, ICU = "libc:en_US.UTF-8", "icu:de"
+LIBC, CTYPE, ICU = "libc:en_US.UTF-8", "libc:de_DE.UTF-8", "icu:de"
 SCHEMA = """CREATE TYPE pair AS (id int, name text); CREATE DOMAIN pairs AS pair[];
 CREATE TABLE t (id int PRIMARY KEY, name text, code char(2), tags text[], data jsonb, p pair, ps pairs, days daterange);
 """
@@ -22,6 +22,7 @@ LOOSE = "CREATE COLLATION loose (provider = icu, locale = 'de', deterministic = 
 HEALTHY = """CREATE INDEX ON t (id) WHERE name = 'a' OR name LIKE 'b%' OR code IN ('c', 'd') OR id < 5;
 CREATE INDEX ON t (id) INCLUDE (name) WHERE name COLLATE "C" < 'm' AND name ~<~ 'm';
 CREATE INDEX ON t (length(name)); CREATE INDEX ON t USING hash (name); CREATE INDEX ON t (name text_pattern_ops);
+CREATE INDEX ON t (lower(name COLLATE "C")); CREATE INDEX ON t (lower(days));
 CREATE INDEX ON t USING gin (data); CREATE INDEX ON t USING hash (data);
 ALTER TABLE t ADD CHECK (name <> '' AND length(name) < 9 AND name ~ '^a' AND greatest(id, 1) > 0),
     ADD CHECK ((data ->> 'n')::int > 0 AND tags @> '{a}'), ADD EXCLUDE USING gist (days WITH &&),
@@ -39,13 +40,22 @@ INDEXES = {
     "partial_record": ("CREATE INDEX i ON t (id) WHERE p < '(1,m)'::pair", [LIBC]),
     "expression": ("CREATE INDEX i ON t ((name < 'm'))", [LIBC]),
     "hashed_expression": ("CREATE INDEX i ON t USING hash (least(name, 'm'))", [LIBC]),
-    "function": (FUNCTION % "" + "CREATE INDEX i ON t (f(id))", [LIBC]),
-    "function_icu": (FUNCTION % 'COLLATE "de-x-icu"' + "CREATE INDEX i ON t (f(id))", [ICU, LIBC]),
+    "function": (FUNCTION % "" + "CREATE INDEX i ON t (f(id))", [CTYPE, LIBC]),
+    "function_icu": (FUNCTION % 'COLLATE "de-x-icu"' + "CREATE INDEX i ON t (f(id))", [ICU, CTYPE, LIBC]),
     "record": ("CREATE INDEX i ON t (p)", [LIBC]),
     "nested": ("CREATE INDEX i ON t (ps)", [LIBC]),
     "json": ("CREATE INDEX i ON t (data)", [LIBC]),
     "exclusion": ("ALTER TABLE t ADD CONSTRAINT i EXCLUDE (id WITH =) WHERE (name < 'm')", [LIBC]),
     "loose_hash": (LOOSE + "CREATE INDEX i ON t USING hash (name COLLATE loose)", [ICU]),
+    "lower": ("CREATE INDEX i ON t (lower(name) text_pattern_ops)", [CTYPE]),
+    "upper_icu": ('CREATE INDEX i ON t USING hash (upper(name COLLATE "de-x-icu"))', [ICU]),
+    "ilike": ("CREATE INDEX i ON t (id) WHERE code ILIKE 'é%'", [CTYPE]),
+    "regex": ("CREATE INDEX i ON t (id) WHERE name ~ '[[:alpha:]]'", [CTYPE]),
+    "replace": ("CREATE INDEX i ON t USING hash (regexp_replace(name, '\\W', ''))", [CTYPE]),
+    "words": ("CREATE INDEX i ON t USING gin (to_tsvector('simple', name COLLATE \"C\"))", [CTYPE]),
+    "trigrams": ('CREATE EXTENSION pg_trgm; CREATE INDEX i ON t USING gin (name COLLATE "C" gin_trgm_ops)', [CTYPE]),
+    "citext": ("CREATE EXTENSION citext; ALTER TABLE t ADD n citext; CREATE INDEX i ON t USING hash (n)", [CTYPE]),
+    "citext_equal": ("CREATE EXTENSION citext; CREATE INDEX i ON t (id) WHERE name::citext = 'é'", [CTYPE]),
 }
 OTHERS = {
     "check": ("ALTER TABLE t ADD CONSTRAINT \"a|b\" CHECK (name < 'm')", LIBC, "the constraint a|b of public.t"),
@@ -59,6 +69,7 @@ OTHERS = {
         ICU,
         "the partitions of public.r",
     ),
+    "lower_list": ("CREATE TABLE r (name text) PARTITION BY LIST (lower(name))", CTYPE, "the partitions of public.r"),
     "range": ("CREATE TYPE span AS RANGE (subtype = text)", LIBC, "the range type public.span"),
 }
 
@@ -73,9 +84,11 @@ class DependencyTests(WithPython3):
     @classmethod
     def setUpClass(cls) -> None:
         cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        subprocess.run(["localedef", "-i", "en_US", "-f", "UTF-8", f"{cls.folder}/en_US.UTF-8"], check=True)
+        for name in ("en_US", "de_DE"):
+            subprocess.run(["localedef", "-i", name, "-f", "UTF-8", f"{cls.folder}/{name}.UTF-8"], check=True)
         shutil.chown(cls.folder, "postgres")
-        cls.call("initdb", "-N", "-A", "trust", "-E", "UTF8", "--no-locale", "--lc-collate=en_US.UTF-8", "data")
+        locales = ("--no-locale", "--lc-collate=en_US.UTF-8", "--lc-ctype=de_DE.UTF-8")
+        cls.call("initdb", "-N", "-A", "trust", "-E", "UTF8", *locales, "data")
         cls.call("pg_ctl", "start", "-D", "data", "-l", "log", "-o", f"-c listen_addresses= -F -k {cls.folder}")
         cls.addClassCleanup(cls.call, "pg_ctl", "stop", "-D", "data", "-m", "immediate")
 
@@ -93,7 +106,7 @@ class DependencyTests(WithPython3):
     def test_a_database_that_orders_no_text_is_not_reported(self) -> None:
         self.assertEqual(self.found(HEALTHY), [])
 
-    def test_every_index_that_orders_text_awaits_a_rebuild(self) -> None:
+    def test_every_index_that_orders_or_classifies_text_awaits_a_rebuild(self) -> None:
         for name, (statements, collations) in INDEXES.items():
             with self.subTest(name):
                 found = [(d["collations"], d["files"], d.get("unrepairable")) for d in self.found(statements)]

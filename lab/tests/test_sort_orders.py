@@ -41,6 +41,9 @@ class CatalogTests(WithPython3):
     def test_a_query_names_only_what_its_version_has(self):
         spans = {
             "lc_collate": ([7, 4], [8, 3]),
+            "lc_ctype": ([7, 4], [8, 3]),
+            "datctype": ([8, 4], [18]),
+            "collctype": ([9, 1], [18]),
             "datcollate": ([8, 4], [18]),
             "indcollation": ([9, 1], [18]),
             "attcollation": ([9, 1], [18]),

@@ -26,6 +26,9 @@ INDEX_KEYS = """ JOIN pg_am m ON m.oid = c.relam JOIN pg_attribute a ON a.attrel
     JOIN pg_opclass o ON o.oid = i.indclass[a.attnum - 1] WHERE true"""
 # A hash, and an operator class for patterns, compare bytes.
 IS_SORTED = "m.amname <> 'hash' AND o.opcname !~ 'pattern_ops$'"
+# These operator classes ask the database's LC_CTYPE.
+CLASSIFYING_KEY = " || CASE WHEN o.opcname ~ 'trgm|citext' THEN '{CLASSIFIED' ELSE '' END"
+PARTITIONS_NAME = "the partitions of "
 PARTITIONS = "pg_partitioned_table p " + RELATION % "p.partrelid"
 PARTITION_KEYS = """ CROSS JOIN generate_series(0, p.partnatts - 1) k
     LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = p.partattrs[k] WHERE true"""
@@ -41,10 +44,14 @@ NAMED = """SELECT 'row', l.oid FROM pg_collation l, pg_proc p
     WHERE p.oid >= 16384 AND p.prosrc ~* 'collate' AND strpos(lower(p.prosrc), lower(l.collname::text)) > 0
     UNION SELECT 'row', refobjid FROM pg_depend
     WHERE classid = 'pg_proc'::regclass AND refclassid = 'pg_collation'::regclass"""
+OF_DATABASE = "(SELECT %s::text FROM pg_database WHERE datname = current_database())"
 DEFAULT = "100"
 # By their names in C, the functions that order text, and those that order values which may contain some.
 ORDERS_TEXT = re.compile(r"(bt)?(text|bpchar|name)_?(lt|le|gt|ge|cmp|larger|smaller|text_?cmp|name_?cmp)(text|name)?$")
 ORDERS_PARTS = re.compile(r"(bt)?(array|record|jsonb)_?(lt|le|gt|ge|cmp|larger|smaller|sort.*)$|.*range|width_bucket_a")
+# Those that change the case of letters or tell letters from other characters, under the collation or the database's.
+CLASSIFIES = re.compile(r"(lower|upper|initcap|casefold)$|.*(icn?like|regex)")
+CLASSIFIES_BY_DATABASE = re.compile(r".*(to_tsvector|to_tsquery|ts_match_t|citext|similarity|trgm)")
 ORDERING_NODES = ["SORTED", "MINMAXEXPR", "MINMAX", "ROWCOMPAREEXPR", "ROWCOMPARE"]
 # `DatabaseClosure` sets the seal, and `IndexedDatabase.Loophole` has the other words.
 THIS_DATABASE = "(SELECT oid FROM pg_database WHERE datname = current_database())"
@@ -60,21 +67,24 @@ SOCKETS_LIMIT = 1 << 26
 PROVIDERS = {"c": "libc", "i": "icu"}
 
 
-def collation_columns(version):
-    # type: (list[int]) -> str
-    """The provider and the locale of the collation `l`, where the default is that of the database."""
+def collation_columns(version, category):
+    # type: (list[int], str) -> str
+    """The provider and the locale of the collation `l`, where the default is that of the database.
+
+    `category` is "collate" or "ctype".
+    """
     if version < [8, 4]:
-        return "'c', current_setting('lc_collate')"
+        return "'c', current_setting('lc_%s')" % category
     icu = version < [17] and "iculocale" or "locale"
-    provider, name = "'c'", "datcollate"
+    provider, name = "'c'", "dat" + category
     if version >= [15]:
-        provider, name = "datlocprovider", "coalesce(dat%s, datcollate)" % icu
-    default = ["(SELECT %s::text FROM pg_database WHERE datname = current_database())" % x for x in (provider, name)]
+        provider, name = "datlocprovider", "coalesce(dat%s, dat%s)" % (icu, category)
+    default = [OF_DATABASE % column for column in (provider, name)]
     if version < [9, 1]:
         return ", ".join(default)
-    own = [version < [10] and "'c'" or "l.collprovider", "l.collcollate"]
+    own = [version < [10] and "'c'" or "l.collprovider", "l.coll" + category]
     if version >= [15]:
-        own[1] = "coalesce(l.coll%s, l.collcollate)" % icu
+        own[1] = "coalesce(l.coll%s, l.coll%s)" % (icu, category)
     return ", ".join(["CASE WHEN l.oid = 100 THEN %s ELSE %s::text END" % (default[i], own[i]) for i in (0, 1)])
 
 
@@ -85,14 +95,15 @@ def object_query(version):
     constraint = "'the constraint ' || k.conname::text || ' of ' || "
     key = KEY % (IS_SORTED, "a.atttypid", version >= [9, 1] and "i.indcollation[a.attnum - 1]" or "0")
     expressions = "coalesce(i.indexprs::text, '') || coalesce(i.indpred::text, '')"
-    indexes = [(key, INDEXES + INDEX_KEYS), (expressions, INDEXES + " WHERE %s <> ''" % expressions)]
+    indexes = [(key + CLASSIFYING_KEY, INDEXES + INDEX_KEYS)]
+    indexes.append((expressions, INDEXES + " WHERE %s <> ''" % expressions))
     owners = [(constraint + table, RELATION % "k.conrelid"), (constraint + type_name, TYPE % "k.contypid")]
     others = [(name, "k.conbin::text", "pg_constraint k %s WHERE k.contype = 'c'" % owner) for name, owner in owners]
     if version >= [9, 2]:
         key = KEY % ("true", "r.rngsubtype", "r.rngcollation")
         others.append(("'the range type ' || " + type_name, key, "pg_range r %s WHERE true" % (TYPE % "r.rngtypid")))
     if version >= [10]:
-        name = "'the partitions of ' || " + table
+        name = "'%s' || %s" % (PARTITIONS_NAME, table)
         key = KEY % ("p.partstrat = 'r'", "coalesce(a.atttypid, 0)", "p.partcollation[k]")
         others.append((name, key + PARTITION_TYPES, PARTITIONS + PARTITION_KEYS))
         others.append((name, "p.partexprs::text", PARTITIONS + " WHERE p.partexprs IS NOT NULL"))
@@ -105,11 +116,21 @@ def object_query(version):
 
 def collation_query(version):
     # type: (list[int]) -> str
-    """Each collation's number, whether equality under it is that of bytes, its provider and its locale."""
+    """Each collation's number, whether equality under it is that of bytes, its provider and locale for the order and
+    for the classes of characters, and the database's LC_CTYPE."""
+    own = version < [8, 4] and "current_setting('lc_ctype')" or OF_DATABASE % "datctype"
+    columns = ", ".join([collation_columns(version, "collate"), collation_columns(version, "ctype"), own])
     if version < [9, 1]:
-        return "SELECT 'row', %s, true, %s" % (DEFAULT, collation_columns(version))
+        return "SELECT 'row', %s, true, %s" % (DEFAULT, columns)
     is_exact = version >= [12] and "l.collisdeterministic" or "true"
-    return "SELECT 'row', l.oid, %s, %s FROM pg_collation l" % (is_exact, collation_columns(version))
+    return "SELECT 'row', l.oid, %s, %s FROM pg_collation l" % (is_exact, columns)
+
+
+def locales_of(rows):
+    # type: (list[list[str]]) -> dict[str, str]
+    """From a key, a provider and a locale in each row, those that the system defines."""
+    rows = [row for row in rows if row[1] in PROVIDERS and row[1:] not in (["c", "C"], ["c", "POSIX"])]
+    return dict([(row[0], "%s:%s" % (PROVIDERS[row[1]], row[2])) for row in rows])
 
 
 def part_query(version, types):
@@ -155,8 +176,8 @@ class Catalog:
         self.version = server.version
         rows = server.select(database, collation_query(self.version))
         self.inexact = [row[0] for row in rows if row[1] != "t"]
-        rows = [row for row in rows if row[2] in PROVIDERS and row[2:] not in (["c", "C"], ["c", "POSIX"])]
-        self.locales = dict([(row[0], "%s:%s" % (PROVIDERS[row[2]], row[3])) for row in rows])
+        self.locales = locales_of([row[:1] + row[2:4] for row in rows])
+        self.ctypes = locales_of([row[:1] + row[4:6] for row in rows] + [["database", "c", rows[0][6]]])
         whole = " ".join(trees)
         operators = FUNCTIONS % ("opno", "pg_operator", "oprcode", oids(fields("opno", whole)))
         functions = FUNCTIONS % ("funcid", "pg_proc", "oid", oids(fields("funcid", whole)))
@@ -183,15 +204,35 @@ class Catalog:
                 found += [collation] + self.within([part])
         return found
 
+    def nodes(self, tree):
+        # type: (str) -> list[tuple[str, list[str], str, str]]
+        """For each node of an expression: its kind, its collations, and the language and the symbol of its function."""
+        found = []
+        for kind, node in re.findall(r"\{ ?(\w+)([^{}]*)", tree):
+            calls = [(field, number) for field in ("opno", "funcid") for number in fields(field, node)]
+            language, symbol = ([self.functions[call] for call in calls] + [("builtin", "")])[0]
+            found.append((kind, fields("inputcollids?", node), language, symbol))
+        return found
+
+    def classifiers(self, tree):
+        # type: (str) -> list[str]
+        """The locales whose case or classes of characters can change the value of an expression."""
+        found = []
+        for kind, given, language, symbol in self.nodes(tree):
+            if language not in ("builtin", "c"):
+                found += [DEFAULT, "database"] + self.named + fields(r"\w*collid", tree)
+            elif kind == "CLASSIFIED" or CLASSIFIES_BY_DATABASE.match(symbol):
+                found += [DEFAULT, "database"]
+            elif CLASSIFIES.match(symbol):
+                found += given or [DEFAULT]
+        return [self.ctypes[each] for each in found if each in self.ctypes]
+
     def collations(self, tree):
         # type: (str) -> list[str]
         """Those whose order can change the value of an expression. Equality and patterns do not depend on it."""
         found = []
-        for kind, node in re.findall(r"\{ ?(\w+)([^{}]*)", tree):
-            given = fields("inputcollids?", node)
+        for kind, given, language, symbol in self.nodes(tree):
             found += [each for each in given if each in self.inexact]
-            calls = [(field, number) for field in ("opno", "funcid") for number in fields(field, node)]
-            language, symbol = ([self.functions[call] for call in calls] + [("builtin", "")])[0]
             if language not in ("builtin", "c"):
                 # Its body may compare anything.
                 found += [DEFAULT] + self.named + fields(r"\w*collid", tree) + self.within(types_in(tree))
@@ -273,11 +314,15 @@ class Server:
             return []
         catalog = Catalog(self, database, trees)
         collations = dict([(tree, catalog.collations(tree)) for tree in trees])
-        return [
-            (int(file), decode(binascii.unhexlify(digits)), collation)
-            for file, digits, tree in rows
-            for collation in collations[tree]
-        ]
+        classifiers = dict([(tree, catalog.classifiers(tree)) for tree in trees])
+        found = []
+        for file, digits, tree in rows:
+            name = decode(binascii.unhexlify(digits))
+            # The server finds a row by computing these expressions again. The others only check or fill a new row.
+            finds_rows = not name or name.startswith(PARTITIONS_NAME)
+            locales = collations[tree] + (finds_rows and classifiers[tree] or [])
+            found += [(int(file), name, locale) for locale in ordered(locales)]
+        return found
 
     def databases(self):
         # type: () -> list[dict[str, object]]
