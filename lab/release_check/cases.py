@@ -104,6 +104,8 @@ def _driver() -> Iterator[Case]:
         "relay-rollback": "relay-rollback hand-over 2",
         "bridge": "bridge hand-over 3",
         "cutover-rollback": "cutover-rollback hand-over 4",
+        "patch": "patch-postgresql hand-over 2",
+        "patch-rollback": "patch-postgresql hand-over 3 --rollback",
         "shifted": "shifted hand-over 3",
         "shifted-rollback": "shifted hand-over 4 --rollback",
     }.items():
