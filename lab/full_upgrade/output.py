@@ -8,8 +8,12 @@ from typing import NamedTuple
 _WIDTH = 120
 _RECONNECTION_TIME = 8
 """By how many seconds a client's pause may exceed the report: the timeouts of a write and a connection, and retries."""
-_HOOK_OUTPUT = re.compile(r"(?<=the hook's log is ).*?(?=: upgrade begins|: waiting for the node to reboot)", re.DOTALL)
-_ALARM = re.compile(r"\b(fail|failed|error|warning|unknown|down|not in sync|not checked|score)\b", re.IGNORECASE)
+_HOOK_OUTPUT = re.compile(r"^(\S+  db\d: the hook's log is .*\n)(?:\S+  db\d: .* \((?:\d+ \w+ ?)+\)\n)*", re.MULTILINE)
+"""While a hook runs, the driver repeats its latest line with the time that has passed."""
+_ALARM = re.compile(
+    r"\b(fail|failed|error|(?<!To end the )warning|unknown|down|not in sync|not checked|score)\b", re.IGNORECASE
+)
+_KEPT = re.compile(r"Needed by the resources, and kept on db2, db1:[^.]*\spostgresql-15\b")
 _INTERNAL_NAME = re.compile(r"\b(lose|unban|preconfigure|detach|retire|save-cib|move-services|start-corosync)\b")
 _INTERRUPTION = re.compile(r"^(\S.*?)  +(?:db\d|-)  +(?:db\d|-)  +(?:at most )?(\d+) s", re.MULTILINE)
 
@@ -23,7 +27,7 @@ class Texts(NamedTuple):
 
 def faults(texts: Texts, pauses: Mapping[str, Sequence[float]], work: Sequence[str]) -> Iterator[str]:
     """`pauses` has those of the clients, by resource. `work` has the databases and files that need attention."""
-    if not re.search(r"postgresql-15 .*stays installed", texts.plan):
+    if not _KEPT.search(texts.plan):
         yield "`plan` does not say that postgresql-15 stays"
     if max(map(len, texts.plan.splitlines())) > _WIDTH:
         yield f"`plan` has a line of more than {_WIDTH} characters"
@@ -31,7 +35,7 @@ def faults(texts: Texts, pauses: Mapping[str, Sequence[float]], work: Sequence[s
     for name in ("postgresql-15", *work):
         if name not in remaining:
             yield f"`finish` does not list {name}"
-    own = _HOOK_OUTPUT.sub("", texts.apply) + texts.finish
+    own = _HOOK_OUTPUT.sub(r"\1", texts.apply) + texts.finish
     for line in own.splitlines():
         if _ALARM.search(line) or _INTERNAL_NAME.search(line):
             yield f"a healthy run prints: {line}"
