@@ -1,6 +1,7 @@
 """The judge of degraded captures rejects wrong answers, and the program gives right ones."""
 
 import os
+import random
 import sys
 import tempfile
 import unittest
@@ -151,6 +152,23 @@ class LawTests(unittest.TestCase):
         seeds = ("--seeds", "2439891..2439891")
         answer = run([sys.executable, "-m", "lab.degraded", *seeds, "Tests/Captures/bridge/rollback.pcap.gz"])
         self.assertEqual(answer.code, 0, answer.text + answer.errors)
+
+    def test_hellos_that_the_recorder_has_lost_are_no_outage(self) -> None:
+        seeds = ("--seeds", "5133594..5133594")
+        answer = run([sys.executable, "-m", "lab.degraded", *seeds, "Tests/Captures/bridge/slow-rollback.pcap.gz"])
+        self.assertEqual(answer.code, 0, answer.text + answer.errors)
+
+    def test_a_member_whose_answer_the_recorder_has_lost_is_not_dropped(self) -> None:
+        """In that part of the capture, node 2 leaves cleanly and joins again."""
+        whole = frames.read(laws.REPOSITORY / "Tests/Captures/bridge/slow-rollback.pcap.gz")
+        legacy = [frame for frame in whole if frame.is_legacy and frame.number >= 733]
+        with tempfile.TemporaryDirectory() as scratch:
+            path = Path(scratch, "thinned.pcap")
+            for seed in range(40):
+                chance = random.Random(seed)
+                frames.write(path, [frame for frame in legacy if chance.random() > 0.2], 0, 0)
+                summaries = [each["summary"] for each in laws.analyze(str(path))["findings"]]
+                self.assertEqual([each for each in summaries if "was dropped" in each], [], seed)
 
     def test_the_program_keeps_the_laws(self) -> None:
         sample = os.environ.get("RINGBRIDGE_SAMPLE", "")

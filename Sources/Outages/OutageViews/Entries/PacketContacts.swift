@@ -126,7 +126,7 @@ package struct PacketContacts {
                 let (begin, end) = ($0.begin.time, $0.end?.time ?? .max)
                 return begin <= gap.from.time + views.longestPause && end >= gap.until.time - 2 * views.pulse
             }
-            guard !isExcused else { return nil }
+            guard !isExcused, !mayBeRecordersLoss(gap) else { return nil }
             return (
                 Moment(time: gap.from.time + (gap.before == nil ? 0 : views.pulse), frame: gap.from.frame),
                 gap.before?.time
@@ -156,6 +156,15 @@ package struct PacketContacts {
         // A ring gathers when its token has been away for the timeout. An idle member is silent long before.
         let stall = max(gap.from.time, since.time - timeouts.token - views.pulse)
         return (since, gap.before != nil || stall > gap.from.time ? stall : nil)
+    }
+
+    /// In a capture that lacks other packets too, missing HELLOs show nothing unless the membership has changed.
+    private func mayBeRecordersLoss(_ gap: Spells.Gap) -> Bool {
+        let legacy = analysis.legacy
+        guard views.transport == .cman, legacy.missedPackets.hasMissedAny, !gap.isOpen else { return false }
+        let during = gap.from.time...gap.until.time + views.pulse
+        return !legacy.transitions.all.contains { during.contains($0.begin.time) }
+            && !legacy.departures.contains { during.contains($0.moment.time) }
     }
 
     /// A host that goes on announcing its ring, while another keeps asking it to join a new one.

@@ -83,6 +83,7 @@ package struct LegacyWatch {
     package private(set) var refusals = Bounded<(address: IPAddress, application: Application)>()
     package private(set) var transitions = Bounded<Transition>()
     package private(set) var strayVotes = StrayVotesWatch()
+    private(set) var missedPackets = MissedPacketWatch()
     private(set) var helloAddresses: Set<IPAddress> = []
     /// The latest HELLO of each node, and the shortest time between two.
     private var hellos: [UInt32: (time: Int64, interval: Int64?, count: Int)] = [:]
@@ -111,6 +112,8 @@ package struct LegacyWatch {
     private var acknowledged: [UInt32: (generation: UInt32, nodes: Set<UInt32>)] = [:]
     private static let limit = 10_000
     private static let announcementLimit = 1024
+    /// That of an entry in a node list (docs/protocol/cman-messages.md#node-lists).
+    private static let memberState: UInt8 = 2
     /// The number of recent views that are searched for an identical one.
     private static let recentViews = 16
 
@@ -125,6 +128,7 @@ package struct LegacyWatch {
         let now = Moment(packet)
         comeBack(node, now)
         strayVotes.process(cman, from: node, to: receiver, at: now)
+        missedPackets.process(cman.header, from: node, to: receiver, isRepeated: packet.facts.repetition != nil)
         if let receiver, cman.header.acknowledgement != 0, !announcements.isEmpty,
             let gone = announcements[Announcement(sender: receiver, sequence: cman.header.acknowledgement)]
         {
@@ -162,6 +166,10 @@ package struct LegacyWatch {
         case .startAck(let answer):
             let master = UInt32(bitPattern: cman.header.targetID)
             if acknowledged[master]?.generation == answer.generation { acknowledged[master]?.nodes.insert(node) }
+        case .masterView(let list), .joinConf(let list):
+            // The capture may lack a member's STARTACK.
+            let members = list.entries.filter { $0.state == Self.memberState }.map(\.nodeID)
+            for member in members { noteMember(member, under: node) }
         case .endTrans(let end):
             transitions.changeLast { $0.end = $0.end ?? now }
             var members = (acknowledged[node]?.nodes ?? []).union([node])
@@ -203,6 +211,9 @@ package struct LegacyWatch {
             current[node] = nil
             depart(Departure(node: node, by: node, reason: leave.reason, moment: now, lastPacket: now))
         case .viewAck(let answer):
+            if answer.opinion == CmanJoinAnswer.ok.rawValue {
+                noteMember(node, under: UInt32(bitPattern: cman.header.targetID))
+            }
             if answer.opinion != CmanJoinAnswer.ok.rawValue, dissents.count < Self.limit {
                 dissents.append((node, now))
             }
@@ -216,6 +227,12 @@ package struct LegacyWatch {
             if hello.flags & CmanHello.masterFlag == 0 { noteGeneration(hello.generation, of: node, at: now) }
         default: break
         }
+    }
+
+    private mutating func noteMember(_ node: UInt32, under master: UInt32) {
+        guard acknowledged[master]?.nodes.count ?? 0 < Self.announcementLimit, acknowledged.count < Self.limit
+        else { return }
+        acknowledged[master, default: (0, [])].nodes.insert(node)
     }
 
     /// An interval counts once it has recurred, because a transition adds HELLOs and a loss removes them.
