@@ -27,6 +27,8 @@ class Releases:
             raise LaboratoryError(f"{CHANGELOG} has no release: write `Commit HASH, DATE.` below its heading")
         self._commits: dict[str, str] = dict(sorted(rows, key=lambda row: _numbers(row[0])))
         self.latest = list(self._commits)[-1]
+        self._candidates = tuple(re.findall(r"[0-9a-f]{7,}", " ".join(re.findall(r"its candidates ([^.]*)", page))))
+        """They already have the number of their release."""
 
     def name(self, result: Result) -> str:
         for release, commit in self._commits.items():
@@ -34,15 +36,17 @@ class Releases:
                 return release
         if not result.version:
             return f"commit {result.commit[:7]}"
-        if _numbers(result.version) > _numbers(self.latest):
+        if _numbers(result.version) > _numbers(self.latest) or result.commit.startswith(self._candidates):
             return f"a candidate for {result.version}"
         later = [release for release in self._commits if _numbers(release) > _numbers(result.version)]
         return f"between {result.version} and {later[0]}" if later else f"after {result.version}"
 
-    def rank(self, result: Result) -> tuple[list[int], bool]:
-        """Sorts a release before the builds that have followed it."""
+    def rank(self, result: Result) -> tuple[list[int], int]:
+        """Sorts a release after its candidates, and before the builds that have followed it."""
         name = self.name(result)
-        return (_numbers(name), False) if name in self._commits else (_numbers(result.version), True)
+        if name in self._commits:
+            return _numbers(name), 0
+        return _numbers(result.version), -1 if result.commit.startswith(self._candidates) else 1
 
     def is_recent(self, result: Result) -> bool:
         return _numbers(result.version) >= _numbers(self.latest)

@@ -77,7 +77,10 @@ class TrackedFileTests(unittest.TestCase):
 
 
 class RowTests(unittest.TestCase):
-    CHANGELOG = "## 1.11.0\n\nNot released.\n\n## 1.10.0\n\nCommit bbbbbbb, today.\n\n## 1.9.0\n\nCommit aaaaaaa, then."
+    CHANGELOG = (
+        "## 1.11.0\n\nNot released.\n\n## 1.10.0\n\nCommit bbbbbbb, today. Tests ran on its candidates 1234567 and\n"
+        "eeeeeee.\n\n## 1.9.0\n\nCommit aaaaaaa, then."
+    )
 
     def rows(self, claim: str, *known: Result) -> list[str]:
         """The claim's row, and then its line under "Not tested", as far as it has them."""
@@ -119,6 +122,7 @@ class RowTests(unittest.TestCase):
             ("ccccccc12345", "1.9.0", "between 1.9.0 and 1.10.0"),
             ("ccccccc12345", "1.10.0", "after 1.10.0"),
             ("ccccccc12345", "1.11.0", "a candidate for 1.11.0"),
+            ("eeeeeee12345", "1.10.0", "a candidate for 1.10.0"),
             ("ccccccc12345", "", "commit ccccccc"),
         ):
             self.assertEqual(releases.name(Result("a", Outcome.PASSED, commit=commit, version=version)), name)
