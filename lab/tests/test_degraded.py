@@ -10,7 +10,7 @@ from pathlib import Path
 from lab.degraded import frames, grades, judge, laws, views
 from lab.degraded.faults import MEASURED, OTHERS, Fault
 from lab.degraded.grades import Grade
-from lab.harness import run
+from lab.harness import REPOSITORY, run
 
 MESSAGE = judge.Message(node=2, legacy_frame=5, surroundings=range(1, 9))
 FAILED = {"type": "summary", "verdict": "bad"}
@@ -160,7 +160,7 @@ class LawTests(unittest.TestCase):
 
     def test_a_member_whose_answer_the_recorder_has_lost_is_not_dropped(self) -> None:
         """In that part of the capture, node 2 leaves cleanly and joins again."""
-        whole = frames.read(laws.REPOSITORY / "Tests/Captures/bridge/slow-rollback.pcap.gz")
+        whole = frames.read(REPOSITORY / "Tests/Captures/bridge/slow-rollback.pcap.gz")
         legacy = [frame for frame in whole if frame.is_legacy and frame.number >= 733]
         with tempfile.TemporaryDirectory() as scratch:
             path = Path(scratch, "thinned.pcap")
